@@ -1,6 +1,7 @@
 import ts from "typescript";
 
-const REPORTING_CALLEE = /(?:[lL]ogger|[mM]etrics)\??\.|\.(?:inc|dec|observe)$|^(?:assert\w*|warnOf\w+|unreachable)$/;
+const REPORTING_CALLEE =
+  /^[^(]*(?:[lL]ogger|[mM]etrics)\??\.|\.(?:inc|dec|observe)$|^(?:assert\w*|warnOf\w+|unreachable)$/;
 
 /**
  * Checks whether a node only logs, counts a metric, asserts or builds a message. Assertions are left out because they

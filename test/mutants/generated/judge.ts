@@ -3,7 +3,7 @@ import type { SourceCopy } from "../source-copy.ts";
 import { overlap, type GeneratedMutant } from "./draw-sample.ts";
 import type { Site } from "./find-sites.ts";
 import type { CoveredTest } from "./measure-coverage.ts";
-import { inBatches, runTests, share } from "./run-tests.ts";
+import { inBatches, runTests, share, type TestRun } from "./run-tests.ts";
 
 /** What loading a test file adds to its own time. */
 const LOAD_SECONDS = 1;
@@ -21,6 +21,8 @@ export class Judge {
   /** The failure that each caught mutant causes. */
   readonly caught = new Map<GeneratedMutant, string>();
   readonly #tests: readonly CoveredTest[];
+  /** The tests that have passed here without a mutant. */
+  readonly #provenTests = new Set<CoveredTest>();
   readonly #sitesByFile: ReadonlyMap<string, readonly Site[]>;
   readonly #onCaught: (mutant: GeneratedMutant, reason: string) => void;
 
@@ -74,25 +76,28 @@ export class Judge {
     if (planted.length === 0) return;
     if (planted.some((a) => planted.some((b) => a !== b && overlap(a.site, b.site))))
       return this.#siftHalves(copy, planted, reached);
-    // A mutant may loop forever, which no timeout of a test can interrupt.
-    const limitMs = 45_000 + 4000 * reached.reduce((sum, test) => sum + secondsOf(test), 0);
-    const edits = planted.map(({ site, replace }) => ({ ...site, replace }));
-    const { isPassed, passed, failed, reason } = await copy.withEdits(edits, () =>
-      runTests(copy, reached, limitMs, true),
-    );
+    const { isPassed, passed, failed, reason } = await runWith(copy, planted, reached);
     if (isPassed) return;
-    if (planted.length === 1) {
-      if (!this.caught.has(planted[0])) this.#onCaught(planted[0], reason);
-      this.caught.set(planted[0], reason);
-      return;
-    }
     const suspects = failed.length > 0 ? reached.filter(({ name }) => failed.includes(name)) : reached;
-    await this.#siftHalves(copy, planted, suspects);
+    if (planted.length > 1) await this.#siftHalves(copy, planted, suspects);
+    else if ((await this.#isToBlame(copy, planted[0], suspects)) && !this.caught.has(planted[0])) {
+      this.caught.set(planted[0], reason);
+      this.#onCaught(planted[0], reason);
+    }
     await this.#sift(
       copy,
       planted,
       reached.filter((test) => !suspects.includes(test) && !passed.has(test.name)),
     );
+  }
+
+  /** A test that fails by chance, on a busy machine or without any mutant must not raise the score. */
+  async #isToBlame(copy: SourceCopy, mutant: GeneratedMutant, tests: readonly CoveredTest[]): Promise<boolean> {
+    if ((await runWith(copy, [mutant], tests)).isPassed) return false;
+    const unproven = tests.filter((test) => !this.#provenTests.has(test));
+    if (unproven.length > 0 && !(await runWith(copy, [], unproven)).isPassed) return false;
+    for (const test of unproven) this.#provenTests.add(test);
+    return true;
   }
 
   async #siftHalves(
@@ -105,4 +110,15 @@ export class Judge {
     await this.#sift(copy, suspects.slice(0, half), tests);
     await this.#sift(copy, suspects.slice(half), tests);
   }
+}
+
+function runWith(
+  copy: SourceCopy,
+  mutants: readonly GeneratedMutant[],
+  tests: readonly CoveredTest[],
+): Promise<TestRun> {
+  // A mutant may loop forever, which no timeout of a test can interrupt.
+  const limitMs = 45_000 + 4000 * tests.reduce((sum, test) => sum + secondsOf(test), 0);
+  const edits = mutants.map(({ site, replace }) => ({ ...site, replace }));
+  return copy.withEdits(edits, () => runTests(copy, tests, limitMs, true));
 }

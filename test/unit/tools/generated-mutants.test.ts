@@ -64,15 +64,18 @@ test("a sample depends on its seed, has no overlaps, and survives a change elsew
   expect(ids(manyMutants(40, "const moved = 1;"), 1)).toEqual(ids(manyMutants(40), 1));
 });
 
-test("among mutants that are planted together, exactly those count as caught that fail a test alone", async () => {
+test("among mutants that are planted together, exactly those count as caught that reliably fail a test alone", async () => {
   const mutants = drawSample(manyMutants(12), 12, 1);
   const sites = mutants.map(({ site }) => site);
   const [early, late, endless, first, second] = [1, 9, 4, 6, 7].map((index) => sites[index].start);
   let planted = [];
+  let flakyRuns = 0;
   const failures = {
     a: () => planted.includes(early),
     b: () => planted.includes(first) && planted.includes(second),
     c: () => planted.includes(late),
+    broken: () => true,
+    flaky: () => flakyRuns++ === 0,
   };
   const copy = {
     root: "/",
@@ -87,8 +90,13 @@ test("among mutants that are planted together, exactly those count as caught tha
       return { exit: failed ? 1 : 0, report: { testResults } };
     },
   };
-  const tests = ["a", "b", "c"].map((name) => ({ name, seconds: 1, sites: new Set(sites.map(({ id }) => id)) }));
-  const judge = new Judge(tests, sites, () => {});
-  await judge.tryAllTests([copy], mutants);
-  expect(new Set(judge.caught.keys())).toEqual(new Set([mutants[1], mutants[9], mutants[4]]));
+  async function caughtBy(names, candidates = mutants) {
+    const tests = names.map((name) => ({ name, seconds: 1, sites: new Set(sites.map(({ id }) => id)) }));
+    const judge = new Judge(tests, sites, () => {});
+    await judge.tryAllTests([copy], candidates);
+    return new Set(judge.caught.keys());
+  }
+  expect(await caughtBy(["a", "b", "c"])).toEqual(new Set([mutants[1], mutants[9], mutants[4]]));
+  expect(await caughtBy(["broken"])).toEqual(new Set());
+  expect(await caughtBy(["flaky"], [mutants[0]])).toEqual(new Set());
 });
