@@ -7,7 +7,8 @@ import { findStep } from "./verify/tiers.ts";
  * `files` stands for `npm test`.
  */
 const [name = "", ...args] = process.argv.slice(2);
-const step = findStep(name);
+// The step `chart` runs the suite of that name once for each of two releases of Kubernetes.
+const step = findStep(name === "chart" ? "chart-alone" : name);
 if (name === "files") runDirectly(["node", join(import.meta.dirname, "test.ts"), ...args], []);
 else if (step) runDirectly([...step.program, ...args], [step], { builds: false });
 else {

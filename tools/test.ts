@@ -6,6 +6,10 @@ import { resolvePath } from "./verify/resolve-path.ts";
 import { runDirectly } from "./verify/run-directly.ts";
 import { LONGER_PROJECT } from "./verify/test-files.ts";
 
+const TITLE_REPORTER = "./tools/verify/title-reporter.ts";
+/** Vitest accepts a line after a file's name. */
+const LINE_SUFFIX = /:\d+$/;
+
 /**
  * `npm test -- [PATH…] [FLAGS]`: runs any test files or folders with Vitest's flags, or one suite or scenario with its
  * own. Without a path, it runs the tests that need only Node and little time.
@@ -18,22 +22,26 @@ else runFiles();
 
 function runFiles(): void {
   const isHelp = args.some((argument) => argument === "--help" || argument === "-h");
-  const filters = isHelp ? [] : parseCLI(["vitest", "run", ...args], { allowUnknownOptions: true }).filter;
+  const { filter: filters, options } = parseCLI(["vitest", "run", ...(isHelp ? [] : args)], {
+    allowUnknownOptions: true,
+  });
   const steps = filters.flatMap((filter) => {
-    // Vitest accepts a line after a file's name.
-    const selection = resolvePath(fromRoot(filter.replace(/:\d+$/, "")));
+    const selection = resolvePath(fromRoot(filter).replace(LINE_SUFFIX, ""));
     if (selection.kind === "files") return selection.steps;
     console.error(selection.kind === "nothing" ? selection.reason : `${filter} is a program: run it by itself.`);
     return process.exit(1);
   });
   const project = steps.length === 0 ? [`--project=!${LONGER_PROJECT}`] : [];
   const vitestArgs = args.map((argument) => (filters.includes(argument) ? fromRoot(argument) : argument));
-  runDirectly(["vitest", "run", ...project, ...vitestArgs], [...new Set(steps)]);
+  const reporters =
+    options.testNamePattern && !options.reporter ? ["--reporter=default", `--reporter=${TITLE_REPORTER}`] : [];
+  runDirectly(["vitest", "run", ...project, ...reporters, ...vitestArgs], [...new Set(steps)]);
 }
 
 /** npm runs this program in the repository's root, and passes the user's folder in INIT_CWD. */
 function fromRoot(argument: string): string {
-  const path = resolve(process.env["INIT_CWD"] ?? repositoryRoot, argument);
+  const path = resolve(process.env["INIT_CWD"] ?? repositoryRoot, argument.replace(LINE_SUFFIX, ""));
   if (!existsSync(path)) return argument;
-  return relative(repositoryRoot, path) + (path.endsWith(".ts") || path === repositoryRoot ? "" : "/");
+  const suffix = LINE_SUFFIX.exec(argument)?.[0] ?? (path.endsWith(".ts") || path === repositoryRoot ? "" : "/");
+  return relative(repositoryRoot, path) + suffix;
 }

@@ -39,7 +39,8 @@ const program = new Command("node tools/tier.ts")
   )
   .action(async (tier: keyof typeof TIERS, named: readonly string[], flags: Flags) => {
     const listed = tier === "verify" ? STEPS : TIERS[tier];
-    if (flags.list) console.log(stepsTable(listed, readMeasuredSeconds()));
+    const shown = named.length > 0 ? listed.filter(({ name }) => named.includes(name)) : listed;
+    if (flags.list) console.log(stepsTable(shown, readMeasuredSeconds()));
     else await runTier(tier, named.length > 0 ? listed : TIERS[tier], named, flags);
   });
 
@@ -51,6 +52,8 @@ else await program.parseAsync();
 function isDirectRun(step: Step, next: string | undefined): boolean {
   if (ON_DEMAND_STEPS.includes(step)) return true;
   if (next === undefined || STEPS.some(({ name }) => isNamedBy(name, next))) return false;
+  // Vitest would take a misspelt step for one more filter, and it has no --list.
+  if (step.program.includes("vitest") && (next === "--list" || !next.startsWith("-"))) return false;
   return next === "--list" || !program.options.some(({ long }) => long === next.split("=")[0]);
 }
 

@@ -22,7 +22,7 @@ export function resolvePath(path: string): Selection {
   const matches = (file: string): boolean => matchesFilter(file, path);
   const exists = existsSync(join(repositoryRoot, path));
   const hasUnitFiles = listUnitFiles().some(matches);
-  const longerFiles = hasUnitFiles && !exists ? [] : listLongerFiles().filter(matches);
+  const longerFiles = hasUnitFiles && !(exists && /^test\b/.test(path)) ? [] : listLongerFiles().filter(matches);
   if (hasUnitFiles || longerFiles.length > 0)
     return { kind: "files", steps: [...new Set(longerFiles.flatMap((file) => stepOfFile(file) ?? []))] };
   if (exists) return resolveProgram(path.replace(/\/$/, ""));

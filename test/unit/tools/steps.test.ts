@@ -39,6 +39,7 @@ test.each([
   ["Wiped-Data-Dirs", ["processes"]],
   // Files of the longer tiers have this word too.
   ["lease", []],
+  ["operator/", []],
 ])("npm test -- %s has the needs of the steps %j", (path, names) => {
   expect(resolvePath(path)).toEqual({ kind: "files", steps: names.map(findStep) });
 });

@@ -15,6 +15,7 @@ export const ON_DEMAND_STEPS: readonly Step[] = [
     ["root", "etcd", "Go", "strace"],
     suite("conversion/conversion"),
   ),
+  step("chart-alone", "The chart on the selected Kubernetes", ["Linux", "etcd", "Kubernetes"], suite("chart/chart")),
   step("explore", "The planner under the faults that you choose", [], node("test/simulation/operator/explore.ts")),
   step(
     "archive-inventory",
