@@ -1,6 +1,7 @@
 import type { Reporter, TestModule } from "vitest/node";
 
 /** Fails a run in which `-t` selects no test, which Vitest counts as a pass. */
+// oxlint-disable-next-line import/no-default-export -- Vitest loads the default export
 export default class TitleReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     const tests = modules.flatMap((module) => [...module.children.allTests()]);
