@@ -8,6 +8,7 @@ import {
   restoreRows,
   restoreSnapshot,
 } from "../../../../server/data-dir/restore/restore-snapshot.ts";
+import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
 import { makeDurableFolder } from "../../../../server/data-dir/durable-folder.ts";
 import { inspectData } from "../../../../server/data-dir/safeguards/inspect-data.ts";
 import { hashFilePrefix } from "../../../../server/snapshot/snapshot-file.ts";
@@ -110,7 +111,7 @@ describe("the destination", () => {
     await expect(check(["/data"], { isListable: false })).rejects.toThrow(NOT_EMPTY);
   });
 
-  test("is refused if a separate WAL folder belongs to another member than the unfinished restore", async () => {
+  test("is refused if a separate WAL folder is not known to belong to the unfinished restore", async () => {
     const folder = dataFolder("/data", "/wal");
     const other = restoreTarget(undefined, { folder: dataFolder("/other", "/wal"), hasSeparateWalFolder: true });
     await restoreInto(other);
@@ -118,6 +119,8 @@ describe("the destination", () => {
     await other.disk.rename(folder.member, `${folder.member}.restoring`);
     await expect(checkRestoreTarget(other.disk, folder, true)).rejects.toThrow('wal-dir "/wal" exists');
     await expect(checkDataFolder(other.disk, folder)).rejects.toThrow("empty the directory and /wal");
+    await writeDurableFile(other.disk, "/wal/kvorum.json", "damaged");
+    await expect(checkRestoreTarget(other.disk, folder, true)).rejects.toThrow('wal-dir "/wal" exists');
   });
 
   test("is refused if a separate WAL folder exists", async () => {
