@@ -35,6 +35,16 @@ describe("the check that a user may write all keys of a lease", () => {
     expect(checkedKeys).toEqual(["x"]);
   });
 
+  test("a forbidden key is found among very many keys that were attached since the last check", () => {
+    const [keys, cache, { check }] = [new Set(), new LeasePermissionCache(), recordingCheck()];
+    cache.check(keys, "alice", check);
+    for (const key of ["x", ...Array.from({ length: 20_000 }, (_, i) => `a${i}`)]) {
+      keys.add(key);
+      cache.onAttached(key);
+    }
+    expect(() => cache.check(keys, "alice", check)).toThrow("refused");
+  });
+
   test("the cached check agrees with a check of all keys after any sequence of attachments and detachments", () => {
     const step = fc.record({
       what: fc.constantFrom("attach", "detach", "check"),

@@ -222,6 +222,27 @@ describe("checkpoints", () => {
     expect(lessor.checkpoints(300_001, 10)).toEqual([]);
   });
 
+  test("a primary checkpoints a lease again five minutes after it has applied the last checkpoint", () => {
+    lessor.promote(0, 0);
+    lessor.grant(1n, 3600, 0);
+    lessor.applyCheckpoints(lessor.checkpoints(300_000, 10), 301_000);
+    expect(lessor.checkpoints(600_999, 10)).toEqual([]);
+    expect(lessor.checkpoints(601_000, 10)).toEqual([{ id: 1n, remainingTtlSeconds: 2999 }]);
+  });
+
+  test("a checkpoint does not shorten a lease that a new primary has yet to schedule", () => {
+    const ids = Array.from({ length: 1001 }, (_, index) => BigInt(index + 1));
+    for (const id of ids) lessor.grant(id, 3600, 0);
+    lessor.promote(0, 0);
+    expect(lessor.hasUnscheduled).toBe(true);
+    lessor.applyCheckpoints(
+      ids.map((id) => ({ id, remainingTtlSeconds: 100 })),
+      0,
+    );
+    while (lessor.hasUnscheduled) lessor.scheduleSlice();
+    expect(Math.min(...ids.map((id) => lessor.remainingMs(id, 0)))).toBeGreaterThanOrEqual(3_600_000);
+  });
+
   test("a new primary resumes from the checkpoint", () => {
     lessor = newLessor(true);
     lessor.grant(1n, 3600, 0);

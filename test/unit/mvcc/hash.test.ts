@@ -103,3 +103,14 @@ test("only the hashes of the last ten compactions are cached", () => {
   ]);
   expect(machine.machine.mvcc.cachedHash(3)).toBeUndefined();
 });
+
+test("a hash below a compaction is refused, even while the compaction has yet to delete anything", () => {
+  const machine = exampleMachine();
+  const { mvcc } = machine.machine;
+  const point = mvcc.hashPoint(7);
+  machine.apply({ compaction: { revision: 8n } });
+  expect(() => mvcc.hashPoint(7)).toThrow("compacted");
+  expect(mvcc.hashPoint(8)).toEqual({ revision: 8, compactRevision: 8 });
+  machine.compact(9);
+  expect(() => [...mvcc.buildKeepSet(point)]).toThrow("compacted");
+});

@@ -67,3 +67,14 @@ test.each([
   expect(receive({ type: MessageType.Snap, snapshot })).toMatchObject({ type: MessageType.AppResp, index: commit });
   expect([terms(), raft.commit]).toEqual([log, commit]);
 });
+
+test("a follower that has lost its leader ignores a snapshot of an earlier term", () => {
+  const { raft, receive, append, terms } = setUp();
+  append(3, 2, [], 20);
+  const message = { type: MessageType.Snap, term: TERM - 1, snapshot: { metadata: { index: 10, term: 4, confState } } };
+  expect(raft.canAcceptSnapshot(makeMessage(message))).toBe(true);
+  raft.forgetLeader();
+  expect(raft.canAcceptSnapshot(makeMessage(message))).toBe(false);
+  receive(message);
+  expect(terms()).toBe("12244");
+});

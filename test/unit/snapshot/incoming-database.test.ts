@@ -91,6 +91,7 @@ test.each<[string, (bytes: Uint8Array) => Uint8Array]>([
   ["more data follows the last page", (bytes) => Buffer.concat([bytes, Uint8Array.of(0)])],
   ["follows an unused page", (bytes) => bytes.fill(0, 2 * PAGE_BYTES, 3 * PAGE_BYTES)],
   ["holds no records", (bytes) => bytes.with(firstRecordKeyOffset(bytes) + 8, 0)],
+  ["keys are out of order", (bytes) => bytes.with(firstRecordKeyOffset(bytes) + 7, 9)],
   ["page 2 has ID 9", (bytes) => bytes.with(2 * PAGE_BYTES, 9)],
   ["extends beyond the end", (bytes) => bytes.with(2 * PAGE_BYTES + 15, 9)],
 ])("a damaged database is refused: %s", async (reason, damage) => {

@@ -5,7 +5,8 @@ import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
 import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
 import { hasTrailer, readDatabase, snapshotStatus, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";
 import { goldenFile, goldenPath } from "../../support/harness/golden.ts";
-import { ETCD_BUCKETS, gather, metaRows, slicesOf } from "../../support/storage/snapshot-rows.ts";
+import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { appendTrailer, writeDatabase } from "../../support/storage/write-database.ts";
 
@@ -66,6 +67,20 @@ test.each([
   expect(rejection).toBeInstanceOf(SnapshotError);
   expect(rejection).toMatchObject({ file: path });
   await file.close();
+});
+
+test.each([
+  ["the meta bucket is missing", ["key"], []],
+  ["a key that is not a revision", ETCD_BUCKETS, [{ ...putRow(2, "k", new Uint8Array()), key: Uint8Array.of(1) }]],
+  [
+    "invalid row in the key bucket",
+    ETCD_BUCKETS,
+    [{ ...putRow(2, "k", new Uint8Array()), value: Uint8Array.of(0x10, 1, 0x0a, 9) }],
+  ],
+])("a valid bbolt file that is not etcd's has no status: %s", async (reason, buckets, rows) => {
+  const disk = new SimulatedDisk();
+  await writeDatabase(disk, "/db", buckets, () => slicesOf(rows));
+  await expect(snapshotStatus(await disk.open("/db", "read"))).rejects.toThrow(reason);
 });
 
 test("the second meta page is used when the first is damaged", async () => {

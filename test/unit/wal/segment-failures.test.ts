@@ -3,9 +3,9 @@ import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import { SegmentFiles } from "../../../server/wal/segment-files.ts";
 import { parseSegmentNames } from "../../../server/wal/segment-name.ts";
-import { SegmentPreparer } from "../../../server/wal/segment-preparer.ts";
+import { PREPARED_FILE, SegmentPreparer } from "../../../server/wal/segment-preparer.ts";
 import { verifyWal } from "../../../server/wal/verify-wal.ts";
-import { removeWal } from "../../../server/wal/wal.ts";
+import { removeWal, Wal } from "../../../server/wal/wal.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 import { writeSampleLog } from "../../support/storage/wal-sample.ts";
 
@@ -58,4 +58,38 @@ test("a verification fails if a segment exists but cannot be opened", async () =
   const { disk } = await sampleLog();
   disk.hook = failOn("open");
   await expect(verifyWal({ disk, folder: FOLDER, from: 0, beforeRead: async () => {} })).rejects.toBe(FAILURE);
+});
+
+const open = (disk) => Wal.open(disk, FOLDER, { from: { index: 0, term: 0 }, segmentBytes: 4096 });
+
+test("opening a log frees the segment that an earlier process had prepared", async () => {
+  const { disk } = await sampleLog();
+  await writeDurableFile(disk, `${FOLDER}/${PREPARED_FILE}`, "left");
+  await open(disk);
+  expect(await disk.list(FOLDER)).not.toContain(PREPARED_FILE);
+});
+
+test("a log without a segment, or whose last segment is empty, does not open", async () => {
+  const { disk, paths } = await sampleLog();
+  await (await disk.open(paths.at(-1), "existing")).truncate(0);
+  await expect(open(disk)).rejects.toThrow("the segment header is missing");
+  for (const path of paths) await disk.remove(path);
+  await expect(open(disk)).rejects.toThrow("no segment found");
+});
+
+test("a segment that a full disk cannot retain is deleted, and a peer can no longer read it", async () => {
+  const { disk, segments } = await sampleLog();
+  const files = await SegmentFiles.load(disk, FOLDER, segments);
+  disk.hook = failOn("rename");
+  await expect(files.release(30, 0)).rejects.toBe(FAILURE);
+  const full = new DiskError("rename", FOLDER, Object.assign(new Error("ENOSPC"), { code: "ENOSPC" }));
+  disk.hook = (operation) => (operation === "rename" ? Promise.reject(full) : undefined);
+  await files.release(30, 0);
+  await expect(files.open(0)).rejects.toThrow("has been released");
+});
+
+test("a verification passes on a failed read, and does not report it as damage", async () => {
+  const { disk } = await sampleLog();
+  const beforeRead = () => Promise.reject(FAILURE);
+  await expect(verifyWal({ disk, folder: FOLDER, from: 0, beforeRead })).rejects.toBe(FAILURE);
 });

@@ -16,6 +16,7 @@ import { ServerTls } from "../../../../server/host/tls/tls-files.ts";
 import { InputThrottle, MAX_WAITING_INPUT_BYTES } from "../../../../server/main/io-threads/input-throttle.ts";
 import { IoThread, leastLoaded } from "../../../../server/main/io-threads/io-thread.ts";
 import { INPUT_CREDIT_STEP, INPUT_WINDOW, MAX_PIECE_BYTES } from "../../../../server/main/io-threads/protocol.ts";
+import { checkThreads } from "../../../../server/main/io-threads/thread-ping.ts";
 import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES } from "../../../../server/memory/limits.ts";
 import { isSecure, tlsPeerOf } from "../../../../server/rpc/tls-peer.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";
@@ -230,4 +231,10 @@ test("an error that belongs to no connection is fatal", async () => {
   const thread = new IoThread({ name: "io-0", accounts: new SocketAccounts(), onFatal: resolve });
   thread.channel.sendMessage({ type: "accept" });
   expect(await promise).toMatchObject({ message: "the I/O thread io-0 failed", cause: { name: "TypeError" } });
+});
+
+test("the health check names a thread that does not respond", async () => {
+  const thread = new IoThread({ name: "io-7", accounts: new SocketAccounts(), onFatal: expect.unreachable });
+  thread.ping.isResponsive = async () => false;
+  expect((await checkThreads([thread])).reason).toContain("io-7");
 });
