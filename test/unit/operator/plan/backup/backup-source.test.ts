@@ -61,3 +61,12 @@ test.each([
     endpoints: expected.map((name) => `http://${name}.x-peers.ns.svc:2379`),
   });
 });
+
+test.each([
+  ["Disabled", "http"],
+  ["Optional", "https"],
+  ["Required", "https"],
+])("if the members' TLS mode is %s, the Job connects with %s", (mode, scheme) => {
+  const { endpoints } = backupSource("x", { ...cluster, status: { ...cluster.status, tls: { mode } } }, "x-2");
+  expect(endpoints).toEqual([`${scheme}://x-2.x-peers.ns.svc:2379`]);
+});

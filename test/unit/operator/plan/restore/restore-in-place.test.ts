@@ -182,3 +182,32 @@ test.each([
   });
   expect(step).toEqual({ kind: "Wait", phase: "Validating", reason, message: expect.stringMatching(text) });
 });
+
+/** Returns the step of a restore whose new cluster has all its members. */
+function stepWhenRestored(completedRestores, archives) {
+  const base = afterAppending(archives);
+  const { metadata, spec } = base.cluster;
+  const status = {
+    ...base.cluster.status,
+    life: incarnationAfterRestore(metadata.uid, base.restore.metadata.uid),
+    observedGeneration: metadata.generation,
+    clusterID: "c2",
+    voters: spec.replicas,
+    readyReplicas: spec.replicas,
+    conditions: [{ type: "Available", status: "True" }],
+  };
+  return restoreInPlace({ ...base, cluster: { ...base.cluster, status }, completedRestores });
+}
+
+test("a restore completes only once the PVCs record it, so that it cannot run again", () => {
+  expect(stepWhenRestored(["earlier"], [])).toMatchObject({ kind: "Wait", phase: "Joining" });
+  expect(stepWhenRestored(["earlier", "r"], [])).toStrictEqual({ kind: "Complete", clusterUid: "uid-of-x" });
+});
+
+test("a completed restore reports what the archives have of the previous data", () => {
+  expect(stepWhenRestored(["r"], [COMPLETE])).toMatchObject({
+    kind: "Complete",
+    note: "The archive has the previous data up to revision 70",
+    archived: { type: "PreviousDataArchived", status: "True" },
+  });
+});

@@ -238,3 +238,14 @@ test("with spec.drift set to Report, manual changes to the account stay until th
   const edited = { ...user, metadata: { ...user.metadata, generation: 7 } };
   expect(userStep(observe({ user: edited, account })).kind).toBe("Change");
 });
+
+test.each(["DiffersFromPrimary", "Stale"])(
+  "the result %s outlasts an outage, but not a change of the spec",
+  (reason) => {
+    const user = { ...managedUser(), status: userStatus(managedUser(), { reason, message: "" }, NOW_MS) };
+    const edited = { ...user, metadata: { ...user.metadata, generation: 7 } };
+    const account = { problem: "no leader" };
+    expect(describeStep(observe({ user, account }))).toBe("Requeue");
+    expect(describeStep(observe({ user: edited, account }))).toBe("Wait ClusterUnavailable");
+  },
+);

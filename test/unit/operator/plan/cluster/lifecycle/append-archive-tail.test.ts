@@ -75,3 +75,10 @@ test.each([
     nextStep({ recorded: { voters: 3, operation }, refusals: [{ key, message: "quota exceeded" }] }),
   ).toMatchObject(step);
 });
+
+test("the restore continues after the last archive only once the Job is gone", () => {
+  const tail = { archives: [{ store: "s", outcome: "Complete", volumes: [] }], missingStores: [] };
+  const decide = (kind) => appendArchiveTail(observed(0), { store: "s", hasStore: true, job: { kind }, tail });
+  expect(decide("Succeeded").step).toEqual({ kind: "DeleteRestoreJob" });
+  expect(decide("Missing")).toBeUndefined();
+});

@@ -7,7 +7,7 @@ import {
   withSurvivors,
 } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { NOW_MS, claim, observed, pod, running, unreachable, waiting } from "../../observed.ts";
-import { cutOff, failingOver, LOST_AT, partner, partnerPod, SITE } from "../partner/sites.ts";
+import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE } from "../partner/sites.ts";
 
 const QUORUM_LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" };
 
@@ -130,4 +130,14 @@ test("offers a copy from before the failover in the members' rows once no member
     { name: "x-0" },
     { name: "x-1", survivor: { rank: 1, message: expect.stringContaining("x-1 has a copy from before the failover") } },
   ]);
+});
+
+test("a partner that serves as the primary is reported as an obstacle only to a site that it holds up", () => {
+  const site = observed(1, { recorded: {}, members: undefined, pods: [], partner: partner("Primary", OTHER_PRIMARY) });
+  expect(recoveryPossible(site, { ...QUORUM_LOST, reason: "PartnerIsPrimary" })).toMatchObject({
+    status: "False",
+    reason: "PartnerIsPrimary",
+    message: expect.stringContaining("y-0 serves clients as the primary"),
+  });
+  expect(recoveryPossible(site, { ...QUORUM_LOST, reason: "Paused" }).reason).not.toBe("PartnerIsPrimary");
 });

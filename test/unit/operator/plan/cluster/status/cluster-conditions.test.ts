@@ -124,3 +124,13 @@ test.each([
 ])("QuorumHealthy describes %s", (_, overrides, message) => {
   expect(conditionOf("QuorumHealthy", overrides).message).toMatch(message);
 });
+
+test.each([
+  ["has no ID yet", { recorded: {} }],
+  ["is hibernated", { cluster: { desired: 0 }, pods: [], statefulSet: { replicas: 0 } }],
+])("members that are down do not degrade a cluster that %s", (_, overrides) => {
+  expect(conditionOf("Degraded", { ...withThird(failing(2)), ...overrides })).toMatchObject({
+    status: "False",
+    message: "no pod reports a failure",
+  });
+});

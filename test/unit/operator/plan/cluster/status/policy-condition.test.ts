@@ -104,3 +104,17 @@ test.each([
     );
   },
 );
+
+test("after the policy is removed from the spec, the condition stays until no member enforces one", () => {
+  const policy = { ...POLICY, isRequested: false, desired: { checksum: "empty" } };
+  const conditions = (report) => policyCondition(observed(1, { policy, pods: [reporting(0, report)] }));
+  expect(conditions({ checksum: "old" })).toMatchObject([{ status: "False", reason: "PolicyPending" }]);
+  for (const report of [{ checksum: "empty" }, {}, undefined]) expect(conditions(report)).toEqual([]);
+});
+
+test.each([
+  [0, "Unknown Hibernated"],
+  [2, "Unknown PolicyPending"],
+])("without a running member, a cluster of size %i has the condition %s", (desired, expected) => {
+  expect(conditionWith(undefined, { pods: [], cluster: { desired } }, appliedAt(1))).toMatch(expected);
+});

@@ -253,3 +253,16 @@ test.each([
   const status = statusOf(observed(3, overrides), previous);
   expect(Object.fromEntries(Object.keys(fields).map((name) => [name, status[name]]))).toEqual(fields);
 });
+
+test.each([
+  [undefined, "ScaleUp", ["ScalingUp"]],
+  ["ScaleUp", "Rollout", ["RolloutStarted"]],
+  ["Rollout", "Rollout", []],
+  [undefined, "Resume", []],
+])("the start of an operation causes at most one event: from %s to %s", (before, type, reasons) => {
+  const decision = { step: { kind: "Wait" }, reason: "WaitingForPod", message: "the step", operation: { type } };
+  const status = { operation: before && { type: before } };
+  expect(clusterEvents(observed(1), decision, { ...CLUSTER, status }, { operation: { type } })).toMatchObject(
+    reasons.map((reason) => ({ reason, note: "the step" })),
+  );
+});
