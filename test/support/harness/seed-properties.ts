@@ -3,4 +3,5 @@
 import * as fc from "fast-check";
 import { TEST_SEED } from "./test-seed.ts";
 
-fc.configureGlobal({ seed: TEST_SEED });
+// By default, fast-check generates at most ten elements, whatever `maxLength` says.
+fc.configureGlobal({ seed: TEST_SEED, defaultSizeToMaxWhenMaxSpecified: true });
