@@ -11,6 +11,7 @@ export const UNIT_FILES = "test/{unit,simulation}/**/*.test.ts";
 export const LONG_SIMULATIONS: readonly string[] = [
   "test/simulation/cluster/cluster-simulation.test.ts",
   "test/simulation/cluster/planted-faults.test.ts",
+  "test/simulation/cluster/standby.test.ts",
   "test/simulation/operator/damage-exploration.test.ts",
   "test/simulation/operator/node-exploration.test.ts",
   "test/simulation/operator/operator-exploration.test.ts",
