@@ -238,3 +238,8 @@ test("users, roles and the enabled state of auth survive a restart", () => {
   member = restarted;
   expect(faultFor("alice", { put: { key: bytes("r") } })).toBe("permission-denied");
 });
+
+test("an empty operation in a transaction needs no permission, and does not hide the operations after it", () => {
+  expect(faultFor("alice", { txn: { success: [{}, putOp("a1")] } })).toBeUndefined();
+  expect(faultFor("alice", { txn: { success: [{}, putOp("x")] } })).toBe("permission-denied");
+});

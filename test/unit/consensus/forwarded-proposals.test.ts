@@ -106,3 +106,18 @@ describe("a proposal that arrived during a process pause of the leader", () => {
     expect(accepted).toEqual(["a"]);
   });
 });
+
+test("drops a proposal while 128 MiB are waiting, and queues proposals again once those are submitted", () => {
+  const { proposals, accepted, state, clock } = setUp();
+  const large = proposal("x".repeat(1024 * 1024)).entries[0];
+  const first = proposal("a");
+  const submitBlocked = (...messages) => {
+    state.canPropose = false;
+    for (const message of messages) proposals.submit(message);
+    state.canPropose = true;
+    clock.advance(10);
+  };
+  submitBlocked({ ...first, entries: [...first.entries, ...Array.from({ length: 128 }, () => large)] }, proposal("b"));
+  submitBlocked(proposal("c"));
+  expect(accepted).toEqual(["a", "c"]);
+});

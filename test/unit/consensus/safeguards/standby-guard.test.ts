@@ -162,3 +162,13 @@ test("a standby compares at most 32 peers at a time, and keeps at most 256 messa
   await nextIteration();
   expect([fetchHistory.mock.calls.length, deliver.mock.calls.length]).toEqual([32, 256]);
 });
+
+test.each([
+  ["the leader's process is replaced", (guard) => guard.onPeerProcess(1n)],
+  ["the member stops", (guard) => guard.stop()],
+])("a leader's matching log admits no message if %s during the comparison", async (_, change) => {
+  const { guard, acceptsLeader } = standbyOf(["same"]);
+  const isAccepted = acceptsLeader();
+  change(guard);
+  expect(await isAccepted).toBe(false);
+});

@@ -1,0 +1,60 @@
+import { create, toBinary } from "@bufbuild/protobuf";
+import { expect, test, vi } from "vitest";
+import { checkDeletionSize } from "../../../server/apply/deletion-size.ts";
+import { choosePath } from "../../../server/apply/txn.ts";
+import { Pace } from "../../../server/base/pace.ts";
+import { TxnRequestSchema, TxnResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
+
+const op = (kind, value) => ({ request: { case: `request${kind}`, value } });
+const puts = (count) => Array.from({ length: count }, (_, n) => op("Put", { key: bytes(`k${String(n)}`) }));
+const txnOf = (success) => create(TxnRequestSchema, { success });
+
+/** Runs sliced work, and counts how often it lets other work run. */
+function runCounted(member, work) {
+  const onPause = vi.fn();
+  return { result: member.run(work, onPause), pauses: onPause.mock.calls.length };
+}
+
+test("the choice of the branches of many nested transactions lets other work run", () => {
+  const member = new TestMachine();
+  const txn = txnOf(Array.from({ length: 1500 }, () => op("Txn", {})));
+  const { result, pauses } = runCounted(member, choosePath({ pace: new Pace() }, txn));
+  expect(result.nested.size).toBe(1500);
+  expect(pauses).toBeGreaterThanOrEqual(3);
+});
+
+test("a long read-only transaction lets other work run, and does not see the writes in between", () => {
+  const member = new TestMachine();
+  member.put("a", "1");
+  const txn = txnOf(Array.from({ length: 1000 }, () => op("Range", { key: bytes("b"), countOnly: true })));
+  const write = vi.fn(() => member.put("b", "later"));
+  const { responses } = member.run(member.machine.readTxn(txn), write);
+  expect(responses.filter(({ response }) => response.value.count === 0n)).toHaveLength(1000);
+  // It passes over the operations twice: to check them, and to read.
+  expect(write.mock.calls.length).toBeGreaterThanOrEqual(4);
+});
+
+test("the response to a long transaction is built, measured and encoded in slices", () => {
+  const member = new TestMachine();
+  const { response } = member.apply({ txn: txnOf(puts(1500)) });
+  const built = runCounted(member, response.make());
+  const expected = toBinary(TxnResponseSchema, built.result);
+  const measured = runCounted(member, built.result.measure());
+  const encoded = runCounted(member, built.result.encode(false));
+  expect([measured.result, Buffer.compare(built.result.takeEncoded(), expected)]).toEqual([expected.length, 0]);
+  expect([built.pauses, measured.pauses, encoded.pauses]).toEqual([3, 3, 6]);
+});
+
+test("the check of a deletion's size finds the deletion after many other operations, and lets other work run", () => {
+  const member = new TestMachine();
+  for (const key of ["a", "b"]) member.put(key, "");
+  const withoutMemory = { mvcc: member.machine.mvcc, indexMemory: { deletionBudgetBytes: 0 } };
+  const check = (rangeEnd) =>
+    checkDeletionSize(
+      withoutMemory,
+      txnOf([...puts(1000), op("DeleteRange", { key: bytes("a"), rangeEnd: bytes(rangeEnd) })]),
+    );
+  expect(runCounted(member, check("b")).pauses).toBe(2);
+  expect(() => member.run(check("c"))).toThrow(expect.objectContaining({ fault: "deletion-too-large" }));
+});
