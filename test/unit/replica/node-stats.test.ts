@@ -100,3 +100,9 @@ test("a scrape before the log has opened finds no pending proposals and no retai
   const { consensus, log } = new NodeStats();
   expect([consensus.pendingProposals(), log.retainedBytes()]).toEqual([0, 0]);
 });
+
+test("healthy and unhealthy results of the health endpoint are counted separately", () => {
+  const stats = new NodeStats();
+  for (const isHealthy of [true, false, false]) stats.onHealth(isHealthy);
+  expect(stats.health).toMatchObject({ successes: 1, failures: 2 });
+});

@@ -80,3 +80,10 @@ test("a member keeps running if the entry failed only on a minority", async () =
   });
   expect(failures).toEqual([]);
 });
+
+test("a member that stops while the peers are undecided neither skips the entry nor reports a divergence", async () => {
+  const { subject: failureCheck } = setUp(["pending", "failed"], ["pending", "failed"]);
+  const confirmation = failureCheck.confirmSkip(7, new Error("a bug"));
+  failureCheck.stop();
+  await expect(confirmation).rejects.toMatchObject({ fault: "stopped" });
+});

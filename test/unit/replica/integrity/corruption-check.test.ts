@@ -84,7 +84,7 @@ function setUp(
     clock.advance(INTERVAL_MS);
     await new Promise((resolve) => setImmediate(resolve));
   };
-  return { check, clock, proposed, requests, runInterval };
+  return { check, clock, leadership, proposed, requests, runInterval };
 }
 
 const unreachablePeer: Peer = () => new PeerCallError("connection refused");
@@ -221,4 +221,14 @@ describe("the periodic check of all data", () => {
     await runInterval();
     expect(requests).toEqual([]);
   });
+});
+
+test("a member that loses leadership while it collects the hashes raises no alarm", async () => {
+  const deposingPeer = (revision) => {
+    leadership.update(2n, false, 0);
+    return hash(revision, 6);
+  };
+  const { leadership, proposed, requests, runInterval } = setUp([[20, 5]], [(rev) => hash(rev, 5), deposingPeer]);
+  await runInterval();
+  expect([requests.length, proposed]).toEqual([2, []]);
 });

@@ -191,3 +191,9 @@ test("a leader that cannot send a snapshot offers leadership to each level voter
   await attemptAt(startMs + 6001);
   expect(transfers).toEqual([2n, 3n, 2n]);
 });
+
+test("a former leader that cannot send a snapshot does not move the new leader's leadership", async () => {
+  const { transfer, transfers } = setUp([{}, { sinceMs: 1, match: 5 }, { sinceMs: 0, match: 5 }], 2n);
+  await transfer.transferForSnapshot(100);
+  expect(transfers).toEqual([]);
+});

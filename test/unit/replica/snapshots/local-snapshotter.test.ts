@@ -143,3 +143,25 @@ test.each(["flush", "compact"])("a failed %s is fatal, and no further snapshot b
   }
   expect([calls, failures]).toEqual([failing === "flush" ? ["flush"] : ["flush", "compact"], [error]]);
 });
+
+test("the log is not compacted until the store has a configuration", async () => {
+  const [applied, compacted] = [new AppliedIndex(0), []];
+  const positions = [
+    { index: 1, confState: undefined },
+    { index: 2, confState },
+  ];
+  const snapshotter = new LocalSnapshotter({
+    applied,
+    flush: async () => positions.shift(),
+    log: () => ({ compact: async (position) => compacted.push(position) }),
+    snapshotIndex: 0,
+    snapshotCount: 1,
+    onFailure: expect.unreachable,
+  });
+  for (const index of [1, 2]) {
+    applied.advanceTo(index);
+    snapshotter.onApplied();
+    await new Promise(setImmediate);
+  }
+  expect(compacted).toEqual([{ index: 2, confState }]);
+});

@@ -133,6 +133,15 @@ describe("a received snapshot", () => {
 
   const install = () => installer.install({ data: undefined, metadata: metadata() }, replica);
 
+  test.each([
+    ["a disk error", "fulfilled", diskFullError("write", "store")],
+    ["a bug", "rejected", new TypeError("a bug")],
+  ])("after %s while the old store makes space, its transfer is %s", async (_, expected, error) => {
+    const reclaim = vi.spyOn(replica.store, "reclaim").mockRejectedValue(error);
+    const [{ status }] = await Promise.allSettled([installer.receive(metadata(), body())]);
+    expect([status, reclaim.mock.calls.length]).toEqual([expected, 1]);
+  });
+
   test("installing a snapshot replaces the state and deletes the old store", async () => {
     installer.accept(index, await installer.receive(metadata(), body()));
     await install();

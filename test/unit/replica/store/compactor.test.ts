@@ -167,3 +167,45 @@ test("a start after a compaction finds a usable saved index, unless the store is
     expect((await usableSavedIndex(replica.store)) !== undefined).toBe(minRecords === records);
   }
 });
+
+test("a caller does not wait for a compaction that has finished, although a later one is blocked", async () => {
+  const { replica, pins, compactor, runIterations } = setUp();
+  const { mvcc } = replica.machine;
+  mvcc.scheduleCompaction(30);
+  compactor.start();
+  await runIterations();
+  pins.pin();
+  mvcc.scheduleCompaction(60);
+  compactor.start();
+  await compactor.waitUntilFinished(30);
+  expect(mvcc.compactionJobs.map(({ revision }) => revision)).toEqual([60]);
+});
+
+test("a compaction deletes no more rows once a snapshot has replaced the state", async () => {
+  const { replica, compactor, failures, runIterations } = setUp();
+  const testMachine = new TestMachine();
+  for (let at = 0; at <= 600; at++) testMachine.put(`key${String(at % 300)}`, "v");
+  replica.machine = testMachine.machine;
+  const { mvcc } = testMachine.machine;
+  const deleteRows = vi.spyOn(mvcc, "deleteRows").mockImplementation(() => (replica.machine = machineAt(2).machine));
+  mvcc.scheduleCompaction(601);
+  compactor.start();
+  await runIterations();
+  expect([deleteRows.mock.calls.length, failures]).toEqual([1, []]);
+});
+
+test("a compaction waits for a flush between its batches while the write buffer is overfull", async () => {
+  const { replica, flusher, compactor, runIterations } = setUp();
+  replica.machine = machineAt(1200).machine;
+  const { mvcc } = replica.machine;
+  const flushed = Promise.withResolvers();
+  vi.spyOn(flusher, "isOverfull", "get").mockReturnValue(true);
+  vi.spyOn(flusher, "flush").mockReturnValue(flushed.promise);
+  mvcc.scheduleCompaction(1200);
+  compactor.start();
+  await runIterations();
+  expect(mvcc.compactionJobs).toHaveLength(1);
+  flushed.resolve();
+  await runIterations();
+  expect(mvcc.compactionJobs).toHaveLength(0);
+});

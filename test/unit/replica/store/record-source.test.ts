@@ -4,6 +4,7 @@ import { crc32c } from "../../../../server/base/crc32c.ts";
 import { Pins } from "../../../../server/base/pins.ts";
 import { encodeRecord } from "../../../../server/mvcc/record-codec.ts";
 import { DamageError } from "../../../../server/ports/damage-error.ts";
+import { DiskError } from "../../../../server/ports/disk-error.ts";
 import { PeerCallError } from "../../../../server/ports/peer-call-error.ts";
 import { RecordSource } from "../../../../server/replica/store/record-source.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
@@ -82,4 +83,22 @@ test("a peer gets stored and buffered records, but none that this member would h
   const buffered = recordOf("c", "new", { createRevision: 5, modRevision: 5 });
   const records = await Promise.all([2, 3, 5, 6].map((main) => source.readForPeer(revision(main))));
   expect(records).toEqual([undefined, stored[1], buffered, undefined]);
+});
+
+test("no peer is asked if the store fails for another reason after it has met an unreadable record", async () => {
+  const { replica, store, intact } = await setUp();
+  const damaged = withUnreadableRecords(store, [2]);
+  const error = new DiskError("read", "store", new Error("closed"));
+  vi.spyOn(store, "getMany").mockRejectedValue(error);
+  await expect(recordSource(replica, intact).read(damaged, ALL)).rejects.toBe(error);
+  expect(intact.mock.calls.filter(([, { main }]) => main !== 2)).toEqual([]);
+});
+
+test("a bug is not mistaken for a record that this member or a peer lacks", async () => {
+  const { replica, store, intact } = await setUp();
+  const bug = new TypeError("a bug");
+  const source = recordSource(replica, () => Promise.reject(bug), intact);
+  await expect(source.read(withUnreadableRecords(store, [2]), ALL)).rejects.toBe(bug);
+  vi.spyOn(store, "getMany").mockRejectedValue(bug);
+  await expect(source.readForPeer(revision(2))).rejects.toBe(bug);
 });

@@ -174,4 +174,27 @@ describe("the store flusher", () => {
     await nextIteration();
     expect(writes).toHaveLength(1);
   });
+
+  test("does not write to the store after it has stopped, and refuses a request that needs a flush", async () => {
+    await flusher.stop();
+    testMachine.put("a", "1");
+    flusher.onApplied();
+    clock.advance(1000);
+    await expect(flusher.flushForRequest()).rejects.toMatchObject({ fault: "stopped" });
+    await nextIteration();
+    expect(writes).toHaveLength(1);
+  });
+
+  test("lets a snapshot replace the store only after the running flush has finished", async () => {
+    const written = Promise.withResolvers<void>();
+    store.write = () => written.promise;
+    testMachine.put("a", "1");
+    const flushed = flusher.flush();
+    const revisionsAtTask = [];
+    const replaced = flusher.runWithoutFlushing(async () => void revisionsAtTask.push(flusher.flushedRevision));
+    await nextIteration();
+    written.resolve();
+    await Promise.all([flushed, replaced]);
+    expect(revisionsAtTask).toEqual([2]);
+  });
 });

@@ -1,4 +1,5 @@
 import { expect, test, vi } from "vitest";
+import { Pins } from "../../../../server/base/pins.ts";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
 import { ResponseBudget } from "../../../../server/memory/response-budget.ts";
 import { RecordFetcher } from "../../../../server/replica/store/record-fetcher.ts";
@@ -115,4 +116,37 @@ test("a read holds its pin through all of its slices", async () => {
   const unpinsAtSlice = [];
   await reader.run(slices(4, () => unpinsAtSlice.push(unpin.mock.calls.length)));
   expect([unpinsAtSlice, unpin.mock.calls.length]).toEqual([[0, 0, 0, 0], 1]);
+});
+
+/** Starts a read, and lets it run until it waits for the memory that another response holds. */
+async function startWaitingRead() {
+  const [replica, pins, clock] = [{ machine: { mvcc: { compactRevision: 0 } } }, new Pins(), new ManualClock()];
+  const budget = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, clock);
+  const reader = new StoreReader(replica, pins, new WorkQueue(clock, SLICED_WORK), budget, new RecordFetcher(clock));
+  const memoryHolder = createConsumer(false);
+  void budget.reserve(memoryHolder, 1e6);
+  function* work() {
+    yield 1e6;
+    return { pinsAfterWait: pins.count };
+  }
+  const read = reader.run(work(), { isCancelled: false, consumer: createConsumer(false) });
+  await pins.waitForExistingPins();
+  return { replica, pins, read, freeMemory: memoryHolder.abort };
+}
+
+test("a read does not hold off compaction while it waits for memory, and does again when it continues", async () => {
+  const { pins, read, freeMemory } = await startWaitingRead();
+  freeMemory();
+  expect([await read, pins.count]).toEqual([{ pinsAfterWait: 1 }, 0]);
+});
+
+test.each([
+  ["a compaction", (replica) => (replica.machine.mvcc.compactRevision = 7)],
+  ["a snapshot", (replica) => (replica.machine = { mvcc: { compactRevision: 0 } })],
+])("a read fails if %s may have deleted its records while it waited for memory", async (_, change) => {
+  const { replica, pins, read, freeMemory } = await startWaitingRead();
+  change(replica);
+  freeMemory();
+  await expect(read).rejects.toMatchObject({ fault: "too-many-requests" });
+  expect(pins.count).toBe(0);
 });

@@ -2,6 +2,8 @@ import { storeMethods } from "../../../../server/backend/store-methods.ts";
 import type { Store } from "../../../../server/backend/store.ts";
 import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
+import type { PeerCalls } from "../../../../server/ports/network.ts";
+import { PeerCallError } from "../../../../server/ports/peer-call-error.ts";
 import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
 import { Watchers } from "../../../../server/replica/store/watchers.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
@@ -25,10 +27,12 @@ export class WatchedStore {
     confState: EMPTY_CONF_STATE,
   };
   readonly flusher = new StoreFlusher(this.replica, this.clock, rethrow);
+  /** Returns the record that the only peer sends for an unreadable one. */
+  peerRecord: PeerCalls["record"] = () => Promise.reject(new PeerCallError("HTTP status 404"));
   readonly watchers = new Watchers({
     replica: this.replica,
     flusher: this.flusher,
-    records: recordSource(this.replica),
+    records: recordSource(this.replica, (...request) => this.peerRecord(...request)),
     pins: new Pins(),
     workQueue: new WorkQueue(this.clock, SLICED_WORK),
     clock: this.clock,
