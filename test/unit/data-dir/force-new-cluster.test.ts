@@ -143,3 +143,34 @@ test.each([
   if (isVoter) expect((await forcing).changes).toEqual(["remove 2", "remove 3"]);
   else await expect(forcing).rejects.toThrow("is not a voter");
 });
+
+test.each([
+  ["removed", ConfChangeType.RemoveNode],
+  ["demoted", ConfChangeType.AddLearnerNode],
+])("a voter that was %s after the applied index cannot force a new cluster", async (_, type) => {
+  const log = logWith({ voters: [1n, 2n] }, new Map([[7, addNodeEntry(SELF, type)]]));
+  await expect(runForceNewCluster(log)).rejects.toThrow("is not a voter");
+});
+
+test("a voter whose URLs were updated after the applied index is still a voter", async () => {
+  const log = logWith({ voters: [1n, 2n] }, new Map([[7, addNodeEntry(SELF, ConfChangeType.UpdateNode)]]));
+  expect((await runForceNewCluster(log)).changes).toEqual(["remove 2"]);
+});
+
+test("the safety check gets the last kept entry, and the other members that no entry has removed", async () => {
+  const members = [1n, 2n, 3n].map((id) => ({ id, peerUrls: [`http://m${id}`] }));
+  const changes = new Map([
+    [6, addNodeEntry(2n, ConfChangeType.UpdateNode)],
+    [7, addNodeEntry(3n, ConfChangeType.RemoveNode)],
+  ]);
+  const checks = [];
+  await forceNewCluster({
+    selfId: SELF,
+    wal: { append: async () => {} },
+    log: logWith({ voters: [1n, 2n, 3n] }, changes),
+    logger: silentLogger,
+    members,
+    check: async (...parameters) => void checks.push(parameters),
+  });
+  expect(checks).toEqual([[[members[1]], { index: 10, term: 3 }]]);
+});
