@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../../server/backend/buckets.ts";
+import { uint64Bytes } from "../../../server/backend/uint64.ts";
 import { storeFolder } from "../../../server/data-dir/data-folder.ts";
 import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
 import { EMPTY_ORIGIN } from "../../../server/data-dir/safeguards/data-origin.ts";
@@ -13,6 +15,7 @@ import { damageOf } from "../../../server/ports/damage-error.ts";
 import { DAMAGE_ADVICE, WAL_DAMAGE_ADVICE } from "../../../server/ports/disk-error.ts";
 import { WireError } from "../../../server/proto/wire-error.ts";
 import { AuditedHost, FAILURE } from "./audited-host.ts";
+import { puts } from "./conversion/conversion-host.ts";
 
 const SEGMENT = "/wal/0000000000000000-0000000000000000.wal";
 
@@ -125,4 +128,27 @@ test("a new member starts without the removal reports that its directory holds",
   const host = await hostWithEmptyWal();
   await writeDurableFile(host.disk, "/data/member/removed.json", '{"claimants":["2"]}');
   expect((await host.start()).removalMarker.pastRemoval).toBeUndefined();
+});
+
+test("a member that has applied an entry that the others failed to apply does not start again", async () => {
+  const row = { key: bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.divergedAt), value: uint64Bytes(7) };
+  const host = await startedHost(({ replica }) => replica.store.write([row], { sync: true }));
+  await expect(host.start()).rejects.toThrow("this member applied entry 7, which the other members failed to apply");
+});
+
+test("a store that an earlier release has lost is created again if the WAL has every entry", async () => {
+  const host = await startedHost();
+  for (const path of ["/wal/kvorum.json", storeFolder(host.folder, 0)]) await host.disk.remove(path);
+  const { isFirstStart, log, logIdentity, replica } = await host.start();
+  expect([isFirstStart, log.appliedIndex, log.entries.length]).toEqual([false, 0, 1]);
+  expect(await readStoreIdentity(host.disk, replica.storeFolder)).toMatchObject({ logId: logIdentity.logId });
+});
+
+test("the survey of a WAL has the terms of the entries that replaced others", async () => {
+  const host = await startedHost(async ({ wal }) => {
+    for (const entries of [puts(2, 3, 2), puts(4, 5, 3), puts(6, 6, 4), puts(3, 4, 5)])
+      await wal.append({ entries, sync: true });
+  });
+  const { termAt } = await surveyWal(host.disk, "/wal");
+  expect([2, 3, 4, 5].map(termAt)).toEqual([2, 5, 5, undefined]);
 });

@@ -2,6 +2,8 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { StateMachine } from "../../../../server/apply/state-machine.ts";
+import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../../../server/backend/buckets.ts";
+import { uint64Bytes } from "../../../../server/backend/uint64.ts";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import { initialPosition } from "../../../../server/data-dir/restore/new-cluster-rows.ts";
 import { newClusterIdentity } from "../../../../server/data-dir/bootstrap/bootstrap.ts";
@@ -10,13 +12,14 @@ import { MACHINE_OPTIONS } from "../../../../server/data-dir/restore/apply-remai
 import { promoteMember } from "../../../../server/data-dir/restore/promote-member.ts";
 import { restoreRows } from "../../../../server/data-dir/restore/restore-snapshot.ts";
 import { loadStore } from "../../../../server/data-dir/store/load-store.ts";
+import { encodeWalMetadata } from "../../../../server/data-dir/wal-survey.ts";
 import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
 import { cloneStore } from "../../../../server/host/store/clone-store.ts";
 import { openDiskStore } from "../../../../server/host/store/open-store.ts";
 import { AlarmRequest_AlarmAction, AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { EntryType } from "../../../../server/proto/raft-message.ts";
 import { encodeCommand } from "../../../../server/replica/command.ts";
-import { Wal } from "../../../../server/wal/wal.ts";
+import { removeWal, Wal } from "../../../../server/wal/wal.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { bytes } from "../../../support/storage/test-machine.ts";
 import { MEMBER as STOPPED, put, restoreTarget, stoppedMember, storeWith } from "../stopped-member.ts";
@@ -120,6 +123,28 @@ test.each([
   ["another member's data", { member: { ...STOPPED, selfId: 1n } }, undefined, "belongs to member"],
   ["another cluster's data", { member: { ...STOPPED, clusterId: 1n } }, undefined, "belongs to member"],
   ["a directory without a store", {}, (member) => member.disk.remove(member.storeFolder), "contains no store"],
+  [
+    "a member that has diverged",
+    {},
+    ({ rows }) => rows.push([bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.divergedAt), uint64Bytes(2)]),
+    "applied entry 2, which the other members failed to apply",
+  ],
+  [
+    "a member that has no data yet",
+    {},
+    async ({ disk, folder, rows }) => {
+      rows.length = 0;
+      await removeWal(disk, folder.wal);
+      await (await Wal.create(disk, folder.wal, { metadata: encodeWalMetadata(STOPPED) })).close();
+    },
+    "has not received the cluster's data",
+  ],
+  [
+    "a store that is ahead of its WAL",
+    {},
+    async (member) => Object.assign(member, { rows: (await stoppedMember([put("a"), put("b"), put("c")])).rows }),
+    "so the WAL is an older copy",
+  ],
 ])("a promotion refuses %s", async (_, fields, damage, message) => {
   await expect(promoteStopped(fields, damage)).rejects.toThrow(message);
 });

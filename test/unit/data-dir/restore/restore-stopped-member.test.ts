@@ -102,3 +102,15 @@ test("a backup of a stopped member finds nothing in a directory without a store"
   await disk.remove(storeFolder);
   expect(await readStoppedMember({ disk, folder })).toBeUndefined();
 });
+
+test("a backup of a stopped member closes its copy of the store if it cannot load it", async () => {
+  const { disk, folder } = await stoppedMember([]);
+  let isClosed = false;
+  const store = Object.assign(await storeWith([]), {
+    scan: () => ({ next: () => Promise.reject(new Error("EIO")), close: async () => {} }),
+    close: () => new Promise(setImmediate).then(() => (isClosed = true)),
+  });
+  const options = { disk, folder, scratch: "/copy", beginCopy: async () => [], openStore: async () => store };
+  await expect(readStoppedMember(options)).rejects.toThrow("EIO");
+  expect(isClosed).toBe(true);
+});
