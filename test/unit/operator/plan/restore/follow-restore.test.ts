@@ -21,3 +21,17 @@ test("a restore retries for an hour from its first failure, across Jobs", () => 
   ]).not.toContain("Fail");
   expect(stepAtMinute(130, "Stalled")).toBe("Fail");
 });
+
+test.each([
+  ["is available with all its members", {}, "Complete"],
+  ["has a status for an earlier spec", { observedGeneration: 0 }, "Wait"],
+  ["is still restoring", { restoring: {} }, "Wait"],
+  ["lacks a voter", { voters: 2 }, "Wait"],
+  ["has a pod that is not ready", { readyReplicas: 2 }, "Wait"],
+  ["is not available", { conditions: [] }, "Wait"],
+])("a restore completes only once its cluster is whole and serves: the cluster %s", (_, changes, kind) => {
+  const conditions = [{ type: "Available", status: "True" }];
+  const status = { clusterID: "c1", observedGeneration: 1, voters: 3, readyReplicas: 3, conditions, ...changes };
+  const cluster = { metadata: { name: "x", generation: 1 }, spec: { replicas: 3 }, status };
+  expect(followRestore({ restore: { spec: {} }, fetch: { kind: "NotBegun" } }, cluster).kind).toBe(kind);
+});

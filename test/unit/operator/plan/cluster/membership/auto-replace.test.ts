@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
+import { autoReplace } from "../../../../../../operator/plan/cluster/membership/auto-replace.ts";
 import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
 import type { ObservedNode } from "../../../../../../operator/plan/cluster/observed-node.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
-import { claim, NOW_MS, observed, pod, unreachable } from "../../observed.ts";
+import { claim, NOW_MS, observed, pod, unreachable, voter } from "../../observed.ts";
 
 const GONE_FOR_MS = 600_000;
 const GONE: ObservedNode = { name: "n", state: "Gone" };
@@ -57,4 +58,44 @@ test("without a quorum, the status names the node and does not advise deleting t
   const { message } = plan(stranded({ members: undefined, pods: [pod(0), unreachable(1), PENDING] }));
   expect(message).toContain("the node n, which no longer exists");
   expect(message).not.toContain("kubectl delete");
+});
+
+const SMALLER = { cluster: { ...stranded().cluster, desired: 2 } };
+const WITHOUT_MEMBER = { members: [voter(0), voter(1)] };
+const WITHOUT_CLAIM = { claims: [claim(0), claim(1)] };
+
+test.each([
+  ["a claim beyond spec.replicas", SMALLER],
+  ["a kept copy", { ...WITHOUT_MEMBER, ...withClaim({ node: GONE, isKept: true }) }],
+  [
+    "a claim that is already being deleted",
+    { pods: [pod(0), pod(1)], ...withClaim({ node: GONE, terminating: true }) },
+  ],
+  ["a pending pod beyond spec.replicas", { ...SMALLER, ...WITHOUT_CLAIM }],
+  [
+    "a pod that is already being deleted",
+    { pods: [pod(0), pod(1), { ...PENDING, terminating: true }], ...WITHOUT_CLAIM },
+  ],
+])("automatic replacement does not delete %s", (_, overrides) => {
+  expect(autoReplace(stranded(overrides))).toBeUndefined();
+});
+
+const FIVE = [0, 1, 2, 3, 4].map((ordinal) => voter(ordinal));
+const ofFive = (last) => ({ members: FIVE, pods: [pod(0), pod(1), PENDING, pod(3), last] });
+const during = (type, target) => ({ recorded: { ...stranded().recorded, operation: { ...REPLACING, type, target } } });
+
+test.each([
+  ["another voter is down for an unknown reason", ofFive(unreachable(4)), undefined],
+  ["another member has left for its renewal", { ...WITHOUT_MEMBER, ...during("Renew", "x-1") }, undefined],
+  ["another voter has lost its node too", ofFive(unreachable(4, { node: GONE })), "DeleteClaim"],
+  ["another member's renewal has not removed it yet", during("Renew", "x-1"), "DeleteClaim"],
+  ["this member has left for its renewal", { ...WITHOUT_MEMBER, ...during("Renew", "x-2") }, "DeleteClaim"],
+  ["another member is being restarted", { ...WITHOUT_MEMBER, ...during("Rollout", "x-1") }, "DeleteClaim"],
+  [
+    "another voter is not a pod of this cluster",
+    { members: [...FIVE.slice(0, 4), { id: "e" }], pods: ofFive(pod(4)).pods },
+    "DeleteClaim",
+  ],
+])("a stranded claim waits only while another member may be in its own replacement: %s", (_, overrides, kind) => {
+  expect(autoReplace(stranded(overrides))?.step.kind).toBe(kind);
 });

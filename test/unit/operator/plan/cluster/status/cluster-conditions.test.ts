@@ -134,3 +134,15 @@ test.each([
     message: "no pod reports a failure",
   });
 });
+
+test.each([
+  [true, "False MemberUnhealthy"],
+  [false, "False NoLeader"],
+])("if no ready member serves, Available says whether there is a leader: %s", (isLeader, expected) => {
+  const pods = [failing(0, { isLeader }), failing(1), failing(2)].map((each) => Object.assign(each, { ready: true }));
+  expect(summary(conditionOf("Available", { pods }))).toBe(expected);
+});
+
+test("a refusal from before a pause does not degrade the paused cluster", () => {
+  expect(summary(conditionOf("Degraded", REFUSED, { reason: "Paused" }))).toBe("False AllMembersHealthy");
+});

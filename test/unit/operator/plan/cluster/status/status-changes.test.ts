@@ -266,3 +266,24 @@ test.each([
     reasons.map((reason) => ({ reason, note: "the step" })),
   );
 });
+
+test.each([
+  ["all pods are current and healthy", { reason: "AsWanted" }, true, true],
+  ["a member is unhealthy", { reason: "MemberUnhealthy" }, true, false],
+  ["a pod is outdated", { reason: "AsWanted" }, false, false],
+  ["the operation continues", { reason: "AsWanted", operation: { type: "Rollout" } }, true, false],
+])("a rollout is announced as completed only once it has succeeded: %s", (_, fields, upToDate, expected) => {
+  const observation = observed(2, { pods: [pod(0), pod(1, { upToDate })] });
+  const cluster = { ...CLUSTER, status: { operation: { type: "Rollout" } } };
+  const events = clusterEvents(observation, { step: { kind: "None" }, ...fields }, cluster, {});
+  expect(events.some(({ reason }) => reason === "RolloutCompleted")).toBe(expected);
+});
+
+const row = (role) => ({ members: [{ name: "x-0", id: "m0", role }] });
+
+test.each([
+  ["x-0", "MemberReplaced"],
+  ["x-1", "MemberAdded"],
+])("the promotion of x-0 during the replacement of %s is announced as %s", (target, event) => {
+  expect(eventsOf({ ...row("Learner"), operation: { type: "Replace", target } }, row("Follower"))).toEqual([event]);
+});

@@ -8,7 +8,7 @@ import { markClaimsFirst } from "../../../../../../operator/plan/cluster/storage
 import { unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { ordinalsForMembers } from "../../../../../../operator/types/cluster/ordinal-limit.ts";
-import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
 import { partner, SITE } from "../partner/sites.ts";
 
 const leader = (removed) => pod(0, { process: running(0, { site: { ...SITE, removed } }) });
@@ -174,4 +174,43 @@ test.each([
     recovery: { member: "x-0", isCurrent: true, backups: [], volumes: [{ ordinal: 1, backup }] },
   });
   expect(plan(observation).step.kind).toBe(stepKind);
+});
+
+const DELETION = { step: { kind: "DeleteClaim", ordinal: 1, uid: "c1" }, reason: "ReplacingMember", message: "" };
+const REPLACED = { members: [voter(0), learnerAt(1, "m9")] };
+const SILENT = { members: [voter(0)], pods: [leader([]), unreachable(1)] };
+
+test.each([
+  [
+    "spec.autoReplace.nodeGoneFor covers a member's volume",
+    { ...REPLACED, cluster: { nodeGoneForMs: 1 } },
+    "DeleteClaim",
+  ],
+  ["spec.autoReplace.damagedData covers it", { ...REPLACED, cluster: { replacesDamaged: true } }, "DeleteClaim"],
+  ["nothing covers it without spec.autoReplace", REPLACED, "MarkClaim"],
+  ["spec.autoReplace covers no volume without a member", { cluster: { replacesDamaged: true } }, "MarkClaim"],
+  ["an in-place restore covers every volume", inProgress({}), "DeleteClaim"],
+  ["so does the restore of a new cluster", { seedRestore: {} }, "DeleteClaim"],
+  [
+    "a failover without a quorum covers none",
+    { ...inProgress({ promotion: { ordinal: 0, compared: [1] } }), members: undefined },
+    "Wait",
+  ],
+  [
+    "a standby's removal of another member covers none",
+    { ...STANDBY, ...SILENT, recorded: { operation: { ...removal, target: "x-2" } } },
+    "MarkClaim",
+  ],
+])("data that the cluster does not know is deleted only with consent: %s", (_, overrides, kind) => {
+  const observation = observed(2, { members: [voter(0)], pods: [leader([]), pod(1)], ...overrides });
+  expect(unlessLastCopy(observation, DELETION).step.kind).toBe(kind);
+});
+
+test.each([
+  ["has diverged", pod(1, { process: { kind: "Waiting", volume: "Owned", diverged: true } }), {}],
+  ["looks empty during a restore", waiting(1, "Empty"), inProgress({})],
+  ["is being deleted", waiting(1, "Empty"), { claims: [claim(1, { isKept: true, terminating: true })] }],
+])("a kept volume keeps its mark if it %s", (_, second, overrides) => {
+  const observation = observed(2, { ...KEPT, members: [voter(0)], pods: [pod(0), second], ...overrides });
+  expect(markClaimsFirst(observation, DELETION)).toBe(DELETION);
 });
