@@ -64,3 +64,20 @@ test.each([
 ])("the Job that deletes the snapshot is retried until the limit: %j after %d ms", (deletion, afterMs, step) => {
   expect(deletionStep(deletedBackup(true, afterMs, { deletion }))).toEqual(step);
 });
+
+test.each([
+  ["its policy is Retain", { spec: etcdBackup({ deletionPolicy: "Retain" }).spec }],
+  ["it has no key in the store", { status: {} }],
+])("a backup is released at once, and without a warning, if %s", (_, changes) => {
+  const observation = deletedBackup(true, 0);
+  expect(deletionStep({ ...observation, backup: { ...observation.backup, ...changes } })).toEqual({ kind: "Release" });
+});
+
+test.each([
+  ["Running", true, "DeleteJob"],
+  ["Terminating", false, "Wait"],
+  ["Missing", true, "Wait"],
+  ["Missing", false, "CreateJob"],
+])("a snapshot is deleted only after its upload has stopped: the Job is %s, writing: %s", (kind, isUploading, step) => {
+  expect(deletionStep(deletedBackup(true, 0, { upload: { kind }, isUploading })).kind).toBe(step);
+});

@@ -70,3 +70,19 @@ test.each([
   const { endpoints } = backupSource("x", { ...cluster, status: { ...cluster.status, tls: { mode } } }, "x-2");
   expect(endpoints).toEqual([`${scheme}://x-2.x-peers.ns.svc:2379`]);
 });
+
+const FOLLOWER = { phase: "Running", healthy: true, role: "Follower", raftIndex: 10 };
+
+test.each([
+  ["is further ahead", {}, "x-1"],
+  ["is unhealthy", { healthy: false }, "x-0"],
+  ["is not running", { phase: "Starting" }, "x-0"],
+  ["is a learner", { role: "Learner" }, "x-0"],
+])("the snapshot comes from the most recent follower that serves: the second one %s", (_, changes, member) => {
+  const members = [
+    { ...FOLLOWER, name: "x-0" },
+    { ...FOLLOWER, name: "x-1", raftIndex: 11, ...changes },
+  ];
+  const status = { clusterID: "c0de", members, conditions: [{ type: "QuorumHealthy", status: "True" }] };
+  expect(backupSource("x", { ...cluster, status })).toMatchObject({ kind: "Ready", member });
+});
