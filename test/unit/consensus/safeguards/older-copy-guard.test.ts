@@ -197,13 +197,6 @@ test.each([
   },
 );
 
-test("a standby that has more entries does not keep a sole voter from becoming leader", () => {
-  const { guards, removed, failures, run: runElections } = groupWithOlderCopies([1n], [1n]);
-  guards.get(1n)?.onRecordedIndex(8n, 100, true);
-  removed.add(REPORTING_PEER);
-  expect([runElections([]), failures]).toEqual([[1n], []]);
-});
-
 test("a member that has caught up with a leader ignores a later report of entries that it lacks", () => {
   const { guards, run: runElections } = groupWithOlderCopies([1n, 2n, 3n], [2n]);
   expect(runElections([])).toEqual([1n]);

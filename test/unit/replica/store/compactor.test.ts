@@ -200,11 +200,13 @@ test("a compaction waits for a flush between its batches while the write buffer 
   const { mvcc } = replica.machine;
   const flushed = Promise.withResolvers();
   vi.spyOn(flusher, "isOverfull", "get").mockReturnValue(true);
-  vi.spyOn(flusher, "flush").mockReturnValue(flushed.promise);
+  const deleteRows = vi.spyOn(mvcc, "deleteRows");
+  const flush = flusher.flush.bind(flusher);
+  vi.spyOn(flusher, "flush").mockImplementation(() => (deleteRows.mock.calls.length > 0 ? flushed.promise : flush()));
   mvcc.scheduleCompaction(1200);
   compactor.start();
   await runIterations();
-  expect(mvcc.compactionJobs).toHaveLength(1);
+  expect([deleteRows.mock.calls.length > 0, mvcc.compactionJobs.length]).toEqual([true, 1]);
   flushed.resolve();
   await runIterations();
   expect(mvcc.compactionJobs).toHaveLength(0);
