@@ -179,7 +179,7 @@ function appliedTerm(folder: DataFolder, { path, applied }: EtcdDatabase, tail: 
     const terms = `term ${String(tail.term)} in the WAL and term ${String(term)} in ${path}`;
     throw cannotConvert(folder, `entry ${String(index)} has ${terms}: ${advice}`);
   }
-  if (index - tail.lastIndex <= MAX_ENTRIES_AHEAD_OF_WAL && (term > 0 || index === 0)) return term;
+  if (index - tail.lastIndex <= MAX_ENTRIES_AHEAD_OF_WAL && term > 0) return term;
   throw cannotConvert(
     folder,
     `the WAL ends at entry ${String(tail.lastIndex)}, but ${path} at entry ${String(index)}: ${advice}`,
