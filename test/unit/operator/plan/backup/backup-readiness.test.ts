@@ -194,3 +194,21 @@ describe("a cluster's backup readiness", () => {
     expect(lastBackup).toEqual({ name: "a", revision: 4711, time: atHour(9) });
   });
 });
+
+const readinessWith = (only) => backupReadiness({ clusterUid: "u", backups: [only], schedules: [] }).condition.reason;
+const FINISHED = { phase: "Completed", revision: 7, completedAt: atHour(1) };
+
+test.each([
+  ["is completed", {}, {}, "BackupSucceeded"],
+  ["is still running", {}, { phase: "Running" }, "NoBackupYet"],
+  ["has no time of completion", {}, { completedAt: undefined }, "NoBackupYet"],
+  ["has no revision", {}, { revision: undefined }, "NoBackupYet"],
+  ["was built from the archive", { fromArchive: {} }, {}, "NoBackupYet"],
+])("only a finished snapshot of the cluster makes it BackupReady: the backup %s", (_, spec, status, reason) => {
+  expect(readinessWith({ ...backup("b", { ...FINISHED, ...status }), spec })).toBe(reason);
+});
+
+test("a backup that has succeeded after a retry no longer counts as a failure", () => {
+  const { status } = failedBackup("b", 0, "StoreUnreachable", false);
+  expect(readinessWith(backup("b", { ...status, ...FINISHED }))).toBe("BackupSucceeded");
+});

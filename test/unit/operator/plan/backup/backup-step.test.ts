@@ -59,3 +59,24 @@ test.each([
 ])("the Job of a finished backup %s", (_, status, upload, step) => {
   expect(stepOf(status, upload)).toEqual(step);
 });
+
+const VOLUME_BACKUP = backupWith("b", { phase: "Running" });
+const fromVolume = { backup: { ...VOLUME_BACKUP, spec: { ...VOLUME_BACKUP.spec, fromVolume: true } } };
+
+test.each([
+  ["cannot be scheduled", "Unschedulable", {}, "VolumeUnreachable"],
+  ["does not start", "JobNotStarted", {}, "VolumeUnreachable"],
+  ["fails for another reason", "StoreRefused", {}, "StoreRefused"],
+  ["also needs the store's volume", "Unschedulable", { isStoreOnVolume: true }, "Unschedulable"],
+  ["also needs a scratch volume", "Unschedulable", { hasScratch: true }, "Unschedulable"],
+])(
+  "a member's volume counts as unreachable only if nothing else explains it: the Job %s",
+  (_, reason, rest, result) => {
+    const step = stepOf(undefined, { kind: "Failed", reason, message: "" }, { ...fromVolume, ...rest });
+    expect(step).toMatchObject({ kind: "Fail", reason: result });
+  },
+);
+
+test("a finished Job with a scratch volume goes at once, so that its claim is released", () => {
+  expect(stepOf(verified(0), { kind: "Succeeded" }, { hasScratch: true })).toEqual(DELETE);
+});

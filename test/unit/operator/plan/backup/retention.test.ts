@@ -148,3 +148,16 @@ describe("the next expiry time", () => {
     expect(expiryMs).toBe(atHours === undefined ? undefined : NOW_MS + atHours * HOUR_MS);
   });
 });
+
+test("retention keeps a rehearsed backup beyond the limits", () => {
+  const backups = parseBackups("v1 v2 v3").map((backup) => ({ ...backup, isRehearsed: backup.name === "v2" }));
+  expect(expiredBackups(backups, { keepLast: 1 }, NOW_MS).map(({ name }) => name)).toEqual(["v3"]);
+});
+
+test.each(["a b", "b a"])(
+  "of two backups that ended together, retention keeps the later name: listed as %s",
+  (names) => {
+    const backups = names.split(" ").flatMap((name) => parseBackups("v1").map((backup) => ({ ...backup, name })));
+    expect(expiredBackups(backups, { keepLast: 1 }, NOW_MS).map(({ name }) => name)).toEqual(["a"]);
+  },
+);

@@ -64,3 +64,17 @@ test.each([
 ])("the budget protects the last intact copy from a drain: %s", (_, all, operation, expected) => {
   expect(readyPodsToKeepForDamage(all, operation)).toBe(expected);
 });
+
+test("does not count a learner whose pod runs another member", () => {
+  const other = pod(3, { ready: false, process: running(3, { memberId: "m9" }) });
+  expect(readyPodsToKeep([...pods(3), other], [...voters(3), learnerAt(3)], 4)).toBe(2);
+});
+
+test.each([
+  ["is a ready voter", pods(5), voters(5), 4, 4],
+  ["is down", [...pods(4), unreachable(4)], voters(5), 4, 3],
+  ["was already removed", pods(6), voters(5), 5, 4],
+  ["stops with all others for a hibernation", pods(5), voters(5), 0, 3],
+])("the budget anticipates only the removal of a ready voter: the last member %s", (_, all, members, desired, kept) => {
+  expect(readyPodsToKeep(all, members, desired)).toBe(kept);
+});

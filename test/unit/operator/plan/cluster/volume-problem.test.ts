@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { unhealthyPodMessage } from "../../../../../operator/plan/cluster/member-pod.ts";
+import { keepDiskAdvice } from "../../../../../operator/plan/cluster/volume-problem.ts";
 import { plan } from "../../../../../operator/plan/plan.ts";
-import { claim, observed, pod, unreachable, voter } from "../observed.ts";
+import { claim, observed, pod, running, unreachable, voter } from "../observed.ts";
 
 test.each([
   [
@@ -37,3 +38,13 @@ test.each([
     expect(message.includes("kubectl delete")).toBe(hasCommand);
   },
 );
+
+test.each([
+  ["a healthy voter", {}, false],
+  ["unhealthy", { healthy: false }, true],
+  ["a learner", { isLearner: true }, true],
+])("an unreachable disk must be kept unless a healthy voter is intact: the intact member is %s", (_, member, keeps) => {
+  const damaged = pod(1, { process: running(1, { damage: [{ file: "f", reason: "r" }] }) });
+  const pods = [unreachable(0), damaged, pod(2, { process: running(2, member) })];
+  expect(keepDiskAdvice(observed(3, { pods })) !== undefined).toBe(keeps);
+});

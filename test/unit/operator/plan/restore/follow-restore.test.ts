@@ -35,3 +35,41 @@ test.each([
   const cluster = { metadata: { name: "x", generation: 1 }, spec: { replicas: 3 }, status };
   expect(followRestore({ restore: { spec: {} }, fetch: { kind: "NotBegun" } }, cluster).kind).toBe(kind);
 });
+
+/** Returns the step of a restore from a snapshot at revision 50, for a cluster with this status. */
+function stepFor(status, fetch, spec = {}) {
+  const conditions = [{ type: "Retrying", status: "True", lastTransitionTime: "1970-01-01T00:00:00Z" }];
+  const restore = { spec, status: { snapshot: { revision: 50 }, conditions } };
+  return followRestore({ nowMs: 3_600_000, restore, fetch, cluster: { status } }, { ...etcdCluster(), status });
+}
+
+test.each([
+  ["nothing is restored yet", {}, "NotBegun", {}, undefined],
+  ["the seed has the data", {}, "Restored", {}, 50],
+  ["the cluster is bootstrapped", { clusterID: "c1" }, "NotBegun", {}, 50],
+  ["the revision is bumped", { clusterID: "c1" }, "NotBegun", { bumpRevision: true }, 1_000_000_050],
+  ["a bump is still to come", {}, "NotBegun", { bumpRevision: true }, undefined],
+  ["the restore is in place", { clusterID: "c1" }, "NotBegun", { inPlace: true }, undefined],
+])(
+  "without the Job's report, the restored revision follows from the snapshot: %s",
+  (_, status, kind, spec, revision) => {
+    expect(stepFor(status, { kind }, spec).restoredRevision).toBe(revision);
+  },
+);
+
+test.each([
+  ["True", "ForeignVolume", "VolumeOccupied"],
+  ["False", "ForeignVolume", "Fetching"],
+  ["True", "MemberUnhealthy", "Fetching"],
+])(
+  "a degraded cluster fails its restore only for a foreign volume: Degraded is %s with %s",
+  (status, reason, result) => {
+    const conditions = [{ type: "Degraded", status, reason, message: "" }];
+    expect(stepFor({ conditions }, { kind: "NotBegun" }).reason).toBe(result);
+  },
+);
+
+test("an attempt that is running after an hour of retries may finish", () => {
+  const fetch = { kind: "Running", problem: { reason: "Stalled", message: "" } };
+  expect([stepFor({}, { ...fetch, isRetrying: true }).kind, stepFor({}, fetch).kind]).toEqual(["Wait", "Fail"]);
+});

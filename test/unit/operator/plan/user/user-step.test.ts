@@ -249,3 +249,37 @@ test.each(["DiffersFromPrimary", "Stale"])(
     expect(describeStep(observe({ user: edited, account }))).toBe("Wait ClusterUnavailable");
   },
 );
+
+test.each([
+  ["start", { key: "2f" }],
+  ["end", { rangeEnd: "2f7a" }],
+])("a permission whose range has another %s is replaced", (_, range) => {
+  const wider = { ...SHOP_PERMISSION, ...range };
+  expect(accountChanges(DESIRED, { permissions: [wider, MOTD_PERMISSION], roles: [ROLE] })).toEqual([
+    { kind: "Grant", permission: SHOP_PERMISSION },
+    { kind: "Revoke", permission: wider },
+  ]);
+});
+
+test.each([
+  ["was ready in this cluster", managedUser(true), tlsCluster(), "WriteSecret"],
+  ["was never ready", managedUser(), tlsCluster(), "Wait ClusterUnavailable"],
+  ["was ready in an earlier cluster of that name", managedUser(true), tlsCluster({ uid: "other" }), "Requeue"],
+])("while etcd is out of reach, only a checked user gets a certificate: the user %s", (_, user, cluster, step) => {
+  expect(describeStep(observe({ user, cluster, hasSecret: false, account: { problem: "timeout" } }))).toBe(step);
+});
+
+test.each([
+  ["a role too many", { ...COMPLETE_ACCOUNT, roles: [ROLE, "root"] }, "Change RevokeRole"],
+  ["a permission too few", { permissions: [SHOP_PERMISSION], roles: [ROLE] }, "Change Grant"],
+])("a user with %s gets no certificate before its account is corrected", (_, account, step) => {
+  expect(describeStep(observe({ account, hasSecret: false }))).toBe(step);
+});
+
+test.each([
+  ["has just been read", COMPLETE_ACCOUNT, "SetPassword"],
+  ["has recently matched the spec", "AsWanted", "None"],
+])("a password is set only when the account is checked: the account %s", (_, account, step) => {
+  const user = managedUser(true);
+  expect(describeStep(observe({ user: { ...user, spec: { ...user.spec, login: "Password" } }, account }))).toBe(step);
+});

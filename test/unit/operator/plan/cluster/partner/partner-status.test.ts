@@ -58,3 +58,19 @@ test.each([
     reason,
   });
 });
+
+test("a level member does not refresh the time of the last sync while another has diverged", () => {
+  const observation = observed(2, { partner: partner("Standby", [partnerPod(0, {})], { diverged: ["x-1"] }) });
+  expect(partnerStatus(observation, undefined, false).lastSyncTime).toBeUndefined();
+});
+
+test("a standby that sees no member of its primary reports no lag", () => {
+  expect(partnerStatus(observed(1, { partner: partner("Standby") }), undefined, false).lagRevisions).toBeUndefined();
+});
+
+test.each([
+  ["stays during an in-place restore, which may be rolled back", { inProgress: { kind: "Restore" } }, { name: "y" }],
+  ["goes otherwise", undefined, undefined],
+])("the status of a partner that is gone %s", (_, inPlaceRestore, status) => {
+  expect(partnerStatus(observed(1, { inPlaceRestore }), { name: "y" }, false)).toEqual(status);
+});

@@ -2,7 +2,11 @@ import { describe, expect, test } from "vitest";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { failoverPossible } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
 import { replaceData } from "../../../../../../operator/plan/cluster/lifecycle/replace-data.ts";
-import { prepareSeed, promotableCopies } from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
+import {
+  finishPromotion,
+  prepareSeed,
+  promotableCopies,
+} from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";
@@ -258,4 +262,24 @@ test.each([
   const recorded = { oldCopyUid: "c1", operation: { memberId: "new" } };
   const observation = observed(2, { members: undefined, recorded, pods: [first, copyPod(1)], ...overrides });
   expect(promotableCopies(observation).map(({ name }) => name)).toEqual(names);
+});
+
+test.each([
+  ["is intact", {}, {}, "name that member"],
+  ["is damaged", { damage: [{ file: "f", reason: "r" }] }, {}, "keep a copy of its volume"],
+  ["has the CORRUPT alarm", { memberId: "1", errors: ["memberID:1 alarm:CORRUPT"] }, {}, "promoting x-0"],
+  ["is about to lose its claim", {}, { terminating: true }, "promoting x-0"],
+])("a failover proposes a member that is ahead only if it could be promoted: it %s", (_, member, marks, text) => {
+  const pods = [cutOff(0), cutOff(1, { revision: 8, ...member })];
+  expect(plan(failingOver(pods, { claims: claims(2, { 1: marks }) })).message).toContain(text);
+});
+
+test.each([
+  ["has the standby's data", {}, copyPod(1), "DeleteClaim"],
+  ["belongs to another cluster", { isOwned: false }, copyPod(1), "EndReplacement"],
+  ["is already being deleted", { terminating: true }, copyPod(1), "EndReplacement"],
+  ["is empty", {}, waiting(1, "Empty"), "EndReplacement"],
+])("a failover deletes only the standby's own leftover data: the other claim %s", (_, marks, other, kind) => {
+  const observation = observed(1, { pods: [pod(0), other], claims: claims(2, { 1: marks }) });
+  expect(finishPromotion(observation, { ordinal: 0, compared: [1] }).step.kind).toBe(kind);
 });

@@ -172,3 +172,56 @@ test.each([
   const observation = stoppedPrimary(REPLACED, undefined, { partner: partner(role) });
   expect(unlessSecondPrimary(observation, { step: RESUME, reason: "Resuming" }).step.kind).toBe(kind);
 });
+
+test.each([
+  ["a bootstrap", {}, "PartnerIsPrimary"],
+  ["a restore", { inPlaceRestore: { inProgress: { kind: "Restore" } } }, "RestoreBlocked"],
+])("beside a primary, the seed of %s gets no permit", (_, overrides, reason) => {
+  const observation = stoppedPrimary({}, [partnerPod(0, {})], { recorded: {}, ...overrides });
+  expect(unlessSecondPrimary(observation, { step: { kind: "GrantSeed" } })).toMatchObject({
+    step: { kind: "Wait" },
+    reason,
+  });
+});
+
+test.each([
+  ["it is a primary, and the partner serves", {}, "Wait"],
+  ["it is a standby", { partner: partner("Standby", OTHER_PRIMARY) }, "DeletePod"],
+  ["it is asked to hibernate", { cluster: { desired: 0 } }, "DeletePod"],
+  [
+    "the partner has no quorum",
+    { partner: partner("Primary", [partnerPod(0, { clusterId: "c2", healthy: false })]) },
+    "DeletePod",
+  ],
+  [
+    "it is rolling a restore back",
+    { recorded: {}, inPlaceRestore: { inProgress: { kind: "Restore", formerClusterId: "c1" } } },
+    "DeletePod",
+  ],
+])("a stopped site's steps are held up only if they could make it a second primary: %s", (_, overrides, kind) => {
+  const observation = stoppedPrimary({ partnerRole: "Primary" }, OTHER_PRIMARY, overrides);
+  expect(unlessSecondPrimary(observation, { step: { kind: "DeletePod" } }).step.kind).toBe(kind);
+});
+
+test.each([
+  ["adopt volumes", "ForeignVolume", {}, true],
+  ["unblock a standby", "StandbyBlocked", {}, true],
+  ["wait for the bootstrap", "Bootstrapping", {}, false],
+  ["replace a volume of an existing cluster", "ForeignVolume", { recorded: { clusterId: "c1" } }, false],
+  [
+    "adopt volumes beside a visible standby",
+    "ForeignVolume",
+    { partner: partner("Primary", [partnerPod(0, { site: { ...SITE, role: "Standby" } })]) },
+    false,
+  ],
+])("advice that could make a primary warns of an unseen partner: the advice to %s", (_, reason, overrides, warns) => {
+  const observation = stoppedPrimary({}, undefined, { recorded: {}, ...overrides });
+  const { message } = unlessSecondPrimary(observation, { step: { kind: "Wait" }, reason, message: "advice" });
+  expect(message.includes("The operator cannot see y")).toBe(warns);
+});
+
+test("a successor stays on record while one of the partner's members belongs to another cluster", () => {
+  const site = { ...SITE, role: "Standby" };
+  const pods = [partnerPod(0, { site }, "y0"), partnerPod(1, { site, clusterId: "c2" })];
+  expect(marksOf(observed(1, { claims: [claim(0, REPLACED)], partner: partner("Primary", pods) }))).toBeUndefined();
+});
