@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { adopt as planAdoption, adoptObjects } from "../../../../../../operator/plan/cluster/lifecycle/adopt.ts";
 import type { Claim, Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { PlanRunner } from "../../../../../simulation/operator/plan-runner.ts";
@@ -185,4 +186,98 @@ test.each([
   const claims = [claim(0, { isOwned: false, formerUid: "earlier" }), { ...retainedClaim(1), ...marks }];
   const observation = adoptingCluster({ cluster: { adopt }, claims, orphanedObjects: ["StatefulSet x"] });
   expect(plan(observation).step.kind).toBe(kind);
+});
+
+const RETAINED = [0, 1, 2].map(retainedClaim);
+const AFTER_A_MINUTE = {
+  operation: { type: "Bootstrap", phase: "Wait", target: "x-0", startedMs: NOW_MS - 60_000, attempt: 1 },
+};
+
+test.each([
+  ["runs", pod(2), "TakeClaim"],
+  ["is about to start", waiting(2, "Owned"), "TakeClaim"],
+  ["still runs for the former EtcdCluster", pod(2, { isForFormerData: true }), undefined],
+  ["does not respond", unreachable(2), undefined],
+  ["has not accepted the volume", waiting(2, "Foreign"), undefined],
+])("relabels a retained claim only once its member has resumed: the member %s", (_, last, kind) => {
+  const claims = [claim(0), claim(1), retainedClaim(2)];
+  const observation = observed(3, { cluster: { adopt: "former" }, pods: [pod(0), pod(1), last], claims });
+  expect(planAdoption(observation)?.step.kind).toBe(kind);
+});
+
+test("an outage after the adoption is a lost quorum, even if the spec still asks to adopt", () => {
+  const pods = [0, 1, 2].map((ordinal) => unreachable(ordinal));
+  expect(plan(adoptingCluster({ pods, recorded: { clusterId: "c1" } })).reason).toBe("QuorumLost");
+});
+
+test("a pod that still runs for the former EtcdCluster does not end the adoption", () => {
+  const statefulSet = { replicas: 1, templateObserved: true };
+  const observation = adoptingCluster({ pods: [pod(0, { isForFormerData: true })], claims: RETAINED, statefulSet });
+  expect(planAdoption(observation)?.step).toEqual({ kind: "ScaleStatefulSet", replicas: 3 });
+});
+
+test.each([
+  ["hold up a new cluster", {}, "ForeignVolume"],
+  ["do not hold up a cluster that has run", { recorded: { clusterId: "c1" } }, undefined],
+  ["do not hold up a bootstrap that has begun", { recorded: { seed: { started: true } } }, undefined],
+  ["do not hold up a restore that has begun", { seedRestore: { job: { kind: "Running" } } }, undefined],
+  ["hold up nothing once they are being deleted", { claims: [{ ...retainedClaim(1), terminating: true }] }, undefined],
+])("retained claims that the spec does not adopt %s", (_, overrides, reason) => {
+  const observation = adoptingCluster({ cluster: { adopt: undefined }, pods: [], claims: RETAINED, ...overrides });
+  expect(planAdoption(observation)?.reason).toBe(reason);
+});
+
+test.each([
+  ["hold up a new cluster beside another owner's claims", {}, "AdoptionBlocked"],
+  ["do not hold up a cluster that has run", { recorded: { clusterId: "c1" } }, undefined],
+  ["do not hold up a cluster without retained claims", { claims: [] }, undefined],
+])("objects that were left behind %s", (_, overrides, reason) => {
+  const leftBehind = { cluster: { adopt: "other" }, claims: RETAINED, orphanedObjects: ["Service x"] };
+  expect(adoptObjects(adoptingCluster({ ...leftBehind, ...overrides }))?.reason).toBe(reason);
+});
+
+test.each([
+  ["the spec asks to adopt it", "former", {}, true],
+  ["its pod is being deleted", "former", { terminating: true }, false],
+  ["the spec does not ask for it, even if the claim has this cluster's label", undefined, {}, false],
+])("whether a former member may resume if %s", (_, adopt, overrides, isPermitted) => {
+  const pods = [{ ...podOnRetainedVolume(0), ...overrides }];
+  const decision = planAdoption(adoptingCluster({ cluster: { adopt }, pods, claims: [claim(0)] }));
+  expect(decision?.step.kind === "GrantAdopt").toBe(isPermitted);
+});
+
+test("another cluster's data does not block the adoption if its claim has another owner", () => {
+  const pods = [podOnRetainedVolume(0, "c2", "other"), podOnRetainedVolume(1), podOnRetainedVolume(2)];
+  const claims = RETAINED.with(0, claim(0, { isOwned: false, formerUid: "other" }));
+  expect(plan(adoptingCluster({ pods, claims })).step).toMatchObject({ kind: "GrantAdopt", pod: "x-1" });
+});
+
+test("adopts no member at first while a retained volume has no pod", () => {
+  const pods = [podOnRetainedVolume(0), podOnRetainedVolume(1)];
+  expect(plan(adoptingCluster({ pods, claims: RETAINED })).step.kind).toBe("Wait");
+});
+
+test("does not give up on a quorum while members have yet to respond", () => {
+  const pods = [pod(0, { process: { kind: "Starting", memberId: "m0" } }), unreachable(1), unreachable(2)];
+  expect(plan(adoptingCluster({ pods, recorded: AFTER_A_MINUTE })).reason).toBe("Adopting");
+});
+
+test.each([
+  ["cannot name the volume's owner", waiting(0, "Foreign"), "update spec.version"],
+  ["has lost its data", waiting(0, "Lost"), "restore a backup"],
+  ["names another owner", podOnRetainedVolume(0, "c2", "other"), "restore a backup"],
+])("a blocked adoption advises an upgrade only for an old image: a member %s", (_, first, advice) => {
+  const claims = [claim(0, { isOwned: false, formerUid: "other" }), claim(1), claim(2)];
+  const pods = [first, waiting(1, "Empty"), waiting(2, "Empty")];
+  expect(plan(adoptingCluster({ pods, claims })).message).toContain(advice);
+});
+
+test.each([
+  ["waits", podOnRetainedVolume(0), "DeletePod"],
+  ["cannot pull its image", unreachable(0, { problem: "ImagePullBackOff" }), "DeletePod"],
+  ["is silent, and may be serving its peers", unreachable(0), "Wait"],
+  ["is starting again after a crash", pod(0, { process: { kind: "Starting" }, problem: "Error" }), "Wait"],
+])("an adoption restarts an outdated pod only if it runs no member: the pod %s", (_, first, kind) => {
+  const pods = [{ ...first, upToDate: false, sinceMs: NOW_MS - 3_600_000 }, unreachable(1), unreachable(2)];
+  expect(planAdoption(adoptingCluster({ pods }))?.step.kind).toBe(kind);
 });

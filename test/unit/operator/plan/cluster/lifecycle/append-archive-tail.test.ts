@@ -82,3 +82,15 @@ test("the restore continues after the last archive only once the Job is gone", (
   expect(decide("Succeeded").step).toEqual({ kind: "DeleteRestoreJob" });
   expect(decide("Missing")).toBeUndefined();
 });
+
+test("starts no Job for another cluster's claim", () => {
+  expect(nextStep({ claims: [claim(0, { isOwned: false }), claim(1)] }).append).toEqual({ store: "s", ordinal: 1 });
+});
+
+test.each([
+  ["waits for a Job that is being deleted", false, "Wait"],
+  ["deletes a Job again if its pod is stranded on a dead node", true, "DeleteRestoreJob"],
+])("%s, even if it had the current task", (_name, isStranded, kind) => {
+  const tailJob = { taskId: "s/0/0", createdMs: NOW_MS, isStranded };
+  expect(nextStep({ job: { kind: "Terminating" }, tailJob }).kind).toBe(kind);
+});

@@ -1,5 +1,9 @@
 import { expect, test } from "vitest";
-import { backUpVolumes } from "../../../../../../operator/plan/cluster/lifecycle/back-up-volumes.ts";
+import {
+  backUpVolumes,
+  useSurvivorVolume,
+  volumesNeedingBackup,
+} from "../../../../../../operator/plan/cluster/lifecycle/back-up-volumes.ts";
 import { claim, observed } from "../../observed.ts";
 
 const operation = { type: "Bootstrap", phase: "ScaleStatefulSet" };
@@ -53,4 +57,18 @@ test("a failover keeps an unreadable volume that the restore does not need", () 
     uid: "c1",
     marks: { keptCopy: "true" },
   });
+});
+
+test("a recovery does not back up a kept copy, because it does not replace it", () => {
+  const claims = [claim(0), claim(1, { isKept: true }), claim(2)];
+  expect(volumesNeedingBackup(observed(3, { pods: [], claims }))).toEqual([0, 2]);
+});
+
+test.each([
+  ["Missing", "UseSurvivorVolume"],
+  ["Running", undefined],
+])("a recovery changes to a newer backup only before its restore begins: the Job is %s", (job, kind) => {
+  const volumes = [{ ordinal: 1, backup: { name: "b", ordinal: 1, state: "Verified", raftIndex: 11 } }];
+  const recovery = { member: "x-1", backups: [{ ordinal: 1, raftIndex: 10 }], volumes };
+  expect(useSurvivorVolume(observed(3, { recovery, seedRestore: { job: { kind: job } } }))?.step.kind).toBe(kind);
 });

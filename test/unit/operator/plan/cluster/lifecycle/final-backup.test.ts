@@ -123,3 +123,49 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
 ])("%s", (_name, backups, testCase, expected) => {
   expect(nextStep(backups, testCase)).toBe(expected);
 });
+
+const NAMESPACE_ENDS = "unable to create new content in namespace n because it is being terminated";
+const refused = (key, message, retryAtMs = NOW_MS) => ({ overrides: { refusals: [{ key, message, retryAtMs }] } });
+const withFirstClaim = (fields) => ({ overrides: { claims: [claim(0, fields), claim(1), claim(2)] } });
+
+test.each([
+  ["waits for one comparison before it begins the next", [backup(0, "Pending")], {}, "Wait"],
+  ["waits for a final backup that has no Job yet", [], { final: backup(0, "Blocked") }, "Wait"],
+  ["does not read another cluster's volume", [], withFirstClaim({ isOwned: false }), "Compare 1"],
+  ["does not read a volume that is being deleted", [], withFirstClaim({ terminating: true }), "Compare 1"],
+  ["does not take the last volume of three for a complete copy", [], { claims: 1 }, "Compare 0"],
+  ["compares the volumes of a single voter and its learner", [], { voters: 1, learners: 1 }, "Compare 0"],
+  [
+    "does not wait for a Job in a namespace that is being deleted",
+    [{ ...backup(0, "Blocked"), message: NAMESPACE_ENDS }],
+    {},
+    "keep the claims",
+  ],
+  ["asks again for a backup that was refused", [], refused("FinalBackup", "over quota"), "Compare 0"],
+  [
+    "keeps the claims if a backup is still refused after ten minutes",
+    [],
+    { ...refused("FinalBackup", "over quota"), minutes: 10 },
+    "keep the claims",
+  ],
+  [
+    "keeps the claims at once if a backup is refused because the namespace is being deleted",
+    [],
+    refused("FinalBackup", NAMESPACE_ENDS),
+    "keep the claims",
+  ],
+  [
+    "leaves a comparison backup behind if its deletion was just refused",
+    COMPLETE_BACKUPS,
+    { ...refused("DeleteBackup", "forbidden", NOW_MS + 1), final: backup(0, "Whole") },
+    "DeleteClaim",
+  ],
+  [
+    "does not fail a complete final backup because a comparison backup cannot be deleted",
+    COMPLETE_BACKUPS,
+    { ...refused("DeleteBackup", "forbidden"), final: backup(0, "Whole"), minutes: 10 },
+    "DeleteBackup",
+  ],
+])("a deletion %s", (_name, backups, testCase, expected) => {
+  expect(nextStep(backups, testCase)).toBe(expected);
+});

@@ -51,3 +51,14 @@ test.each([
 ])("only a site that takes its standby down is warned: %s", (_, desired, other, warning) => {
   expect(standbyWarning(observed(1, { cluster: { desired }, partner: other }))).toEqual(warning);
 });
+
+test.each([
+  ["responds on a node whose kubelet is down", pod(2, { node: DEAD_NODE })],
+  [
+    "has just fallen silent on a node that is reported as ready",
+    unreachable(2, { node: { name: "n", state: "Ready" } }),
+  ],
+])("a cluster that could not resume keeps running beside a pod that %s", (_, last) => {
+  const { message } = decide({ claims: claimsWith(CORDONED), pods: [pod(0), pod(1), last] });
+  expect(message).toContain("neither stop nor resume");
+});

@@ -1,4 +1,9 @@
 import { expect, test } from "vitest";
+import {
+  canRestartOnNode,
+  obstaclesAfterStop,
+  obstaclesBeforeStop,
+} from "../../../../../../operator/plan/cluster/lifecycle/node-obstacles.ts";
 import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { NOW_MS, claim, observed, pod, unreachable } from "../../observed.ts";
@@ -66,4 +71,45 @@ test("a cluster hibernates beside a dead node only if a quorum could resume", ()
     step: { kind: "Wait" },
     message: expect.stringContaining("taint node n "),
   });
+});
+
+const withLastOn = (claimNode, last, fields = {}) => ({
+  pods: [pod(0), pod(1), last],
+  claims: [claim(0), claim(1), claim(2, { node: claimNode, ...fields })],
+});
+const CORDONED = node("Ready", true);
+const SERVING = pod(2, { node: node("Ready") });
+
+test.each([
+  ["a pod that responds on a node that is not ready", withLastOn(undefined, pod(2, { node: node("NotReady") })), 1],
+  ["a pod that responds on a node that it may not read", withLastOn(undefined, pod(2, { node: node("Unknown") })), 0],
+  ["a crashed pod that is not deleted", withLast({ node: node("Unknown"), problem: "Error", terminating: true }), 1],
+  ["a pod that could not return to its cordoned node", withLastOn(CORDONED, SERVING), 1],
+  ["such a pod whose claim is being deleted", withLastOn(CORDONED, SERVING, { terminating: true }), 0],
+  ["such a pod on a usable node", withLastOn(node("Ready"), SERVING), 0],
+  ["a pod that its cordoned node already keeps down", withLastOn(CORDONED, unreachable(2)), 0],
+  ["a pod and its volume on one dead node", withLastOn(node("Unreachable"), pod(2, { node: node("Unreachable") })), 1],
+])("before a restore stops the pods, it counts the obstacles from %s", (_name, overrides, count) => {
+  expect(obstaclesBeforeStop(requested(overrides))).toHaveLength(count);
+});
+
+const STUCK = { node: node("Unknown"), terminating: true, ...LONG_AGO };
+
+test.each([
+  ["is stuck on a node that it may not read", STUCK, undefined, 1],
+  ["has only just been deleted there", { ...STUCK, sinceMs: NOW_MS }, undefined, 0],
+  ["is on a deleted node, so that Kubernetes removes it", { ...STUCK, node: node("Gone") }, undefined, 0],
+  ["is stuck, and has the volume that a failover promotes", STUCK, { ordinal: 2 }, 1],
+  ["is stuck, and a failover promotes another volume", STUCK, { ordinal: 0 }, 0],
+])("a replacement of the data counts the obstacles from a pod that %s", (_name, fields, promotion, count) => {
+  const observation = observed(3, { inPlaceRestore: { inProgress: { promotion } }, ...withLast(fields) });
+  expect(obstaclesAfterStop(observation)).toHaveLength(count);
+});
+
+test.each([
+  ["Ready", true],
+  ["NotReady", false],
+  ["Unreachable", false],
+])("whether a pod on a node in the state %s could start again is %s", (state, expected) => {
+  expect(canRestartOnNode(observed(1, { pods: [pod(0, { node: node(state) })] }), 0)).toBe(expected);
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { recover } from "../../../../../../operator/plan/cluster/lifecycle/recover.ts";
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
 import type {
   Observation,
@@ -141,4 +142,27 @@ test("a recovery waits for a starting member until two minutes after its last pr
   const recorded = { ...first.recorded, members: memberTable(first) };
   const steps = [119_999, 120_000].map((ms) => plan({ ...first, recorded, nowMs: lastProgressMs + ms }).step.kind);
   expect(steps).toEqual(["Wait", "BeginReplacement"]);
+});
+
+test.each([
+  ["a wait for the quorum", "Wait", "QuorumLost", "BeginReplacement"],
+  ["no step that may bring the quorum back", "DeletePod", "QuorumLost", "DeletePod"],
+  ["no wait for a person to resolve a conflict", "Wait", "ClusterIDMismatch", "Wait"],
+])("a recovery overrides %s", (_, planned, reason, kind) => {
+  expect(recover(recovering(), { step: { kind: planned }, reason, message: "" }).step.kind).toBe(kind);
+});
+
+test("an operation keeps its phase while a survivor is backed up, in case the quorum returns", () => {
+  const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: NOW_MS, attempt: 1 };
+  const observation = { ...recovering({ backups: [] }), recorded: { clusterId: "c1", operation } };
+  expect(plan(observation)).toMatchObject({ step: { kind: "BackUpSurvivor" }, operation });
+});
+
+test.each([
+  ["another member has waited", { name: "x-0", phase: "Waiting" }],
+  ["it was unreachable", { name: "x-1", phase: "Unreachable" }],
+])("a recovery waits for a member that has only just started, although %s for an hour", (_, row) => {
+  const members = [{ ...row, lastTransitionTime: new Date(NOW_MS - 3_600_000).toISOString() }];
+  const observation = recovering({}, pod(1, { process: { kind: "Starting" } }));
+  expect(plan({ ...observation, recorded: { clusterId: "c1", members } }).message).toContain("x-1 is starting");
 });

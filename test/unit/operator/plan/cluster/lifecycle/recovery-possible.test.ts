@@ -3,6 +3,7 @@ import type { Decision } from "../../../../../../operator/plan/cluster/decision.
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
 import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import {
+  quorumLostAt,
   recoveryPossible,
   withSurvivors,
 } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
@@ -140,4 +141,67 @@ test("a partner that serves as the primary is reported as an obstacle only to a 
     message: expect.stringContaining("y-0 serves clients as the primary"),
   });
   expect(recoveryPossible(site, { ...QUORUM_LOST, reason: "Paused" }).reason).not.toBe("PartnerIsPrimary");
+});
+
+const STOPPED = { statefulSet: { replicas: 0, templateObserved: true } };
+const DELETED = { deletion: { policy: "Retain", startedMs: NOW_MS, volumeBackups: [] } };
+
+test.each([
+  ["have failed", {}, "QuorumLost", true],
+  ["were stopped for a deletion", { ...STOPPED, cluster: DELETED }, "Deleting", false],
+  ["are about to hibernate", { cluster: { desired: 0 } }, "Hibernating", false],
+  ["are resuming", {}, "Resuming", false],
+])("an outage begins only if the members are expected to serve: they %s", (_, overrides, reason, isOutage) => {
+  const observation = observed(3, { members: undefined, pods: [], ...overrides });
+  expect(quorumLostAt(observation, { ...QUORUM_LOST, reason }) !== undefined).toBe(isOutage);
+});
+
+test.each([
+  ["is canceled if the partner serves as the primary", OTHER_PRIMARY, false, undefined],
+  ["continues beside such a partner once its member has started", OTHER_PRIMARY, true, LOST_AT],
+  ["continues while the partner is out of sight", [], false, LOST_AT],
+])("a recovery in progress %s", (_, partnerPods, started, lostAt) => {
+  const observation = observed(1, {
+    members: undefined,
+    pods: [],
+    partner: partner("Primary", partnerPods),
+    recorded: { clusterId: "c1", quorumLostAt: LOST_AT, seed: { started } },
+    recovery: { member: "x-0", isCurrent: true, backups: [] },
+    inPlaceRestore: { inProgress: { kind: "Recovery", canRollBack: true } },
+  });
+  expect(quorumLostAt(observation, QUORUM_LOST)).toBe(lostAt);
+});
+
+const SILENT = { unresponsiveSinceMs: NOW_MS - 60_000 };
+const BEHIND = survivor(0, 2, 17);
+
+test.each([
+  ["may complete the quorum", [BEHIND, unreachable(1, SILENT)], "MembersUnreachable"],
+  ["may have the only data", [waiting(0, "Empty"), unreachable(1, SILENT)], "MembersUnreachable"],
+  ["has crashed", [BEHIND, unreachable(1, { ...SILENT, problem: "CrashLoopBackOff" })], "SurvivorFound"],
+  [
+    "was on a deleted node",
+    [BEHIND, unreachable(1, { ...SILENT, node: { name: "n", state: "Gone" } })],
+    "SurvivorFound",
+  ],
+  ["is being deleted", [BEHIND, unreachable(1, { ...SILENT, terminating: true })], "SurvivorFound"],
+  ["is not needed for a majority", [BEHIND, unreachable(1, SILENT), survivor(2, 2, 17)], "QuorumLost"],
+])("the advice on a recovery depends on whether a silent member matters: it %s", (_, pods, reason) => {
+  expect(recoveryPossible(observed(3, { members: undefined, pods }), QUORUM_LOST).reason).toBe(reason);
+});
+
+test("a pod that responds with an empty volume withholds no recovery, even if its node is unreachable", () => {
+  const pods = [BEHIND, { ...waiting(1, "Empty"), node: { name: "n", state: "Unreachable" } }];
+  expect(recoveryPossible(observed(3, { members: undefined, pods }), QUORUM_LOST).reason).toBe("SurvivorFound");
+});
+
+test("marks no member as a survivor while a running majority needs no recovery", () => {
+  const rows = [{ name: "x-0" }, { name: "x-1" }];
+  const lost = observed(3, { members: undefined, pods: [BEHIND, survivor(1, 2, 17)] });
+  expect(withSurvivors(rows, lost, QUORUM_LOST)).toEqual(rows);
+});
+
+test("of two survivors with the same commits, suggests the one with the later term", () => {
+  const lost = observed(5, { members: undefined, pods: [BEHIND, survivor(1, 3, 17)] });
+  expect(recoveryPossible(lost, QUORUM_LOST).message).toContain("set spec.recovery: {member: x-1,");
 });

@@ -134,3 +134,31 @@ describe("the restored cluster", () => {
     expect(decide({ promotion: { ordinal: 2 } }).step).toEqual({ kind: "Lifecycle", desired: 3, claims: [2] });
   });
 });
+
+test.each([
+  ["a step that may remove the obstacle goes first", ordinary, { step: { kind: "Lifecycle" } }],
+  ["the obstacle is reported if nothing else is to do", idle, { reason: "RestoreBlocked" }],
+])("if a dead node holds up a requested restore, %s", (_, planLifecycle, decision) => {
+  const overrides = { ...SERVING, pods: [pod(0), unreachable(1, { node: DEAD_NODE })], isRequested: true };
+  expect(decide(undefined, overrides, planLifecycle)).toMatchObject(decision);
+});
+
+test("a restore without obstacles keeps the reason for which it waits", () => {
+  const decision = { step: { kind: "Wait" }, reason: "Bootstrapping" };
+  expect(decide({}, {}, () => decision)).toEqual(decision);
+});
+
+test("a survivor's backup is restored once the cluster has no quorum", () => {
+  const inPlaceRestore = { isRequested: true, isFromSurvivor: true };
+  const observation = observed(3, { members: undefined, pods: [], inPlaceRestore });
+  expect(replaceData(observation, ordinary).step).toEqual({ kind: "BeginReplacement" });
+});
+
+test("a promoted member without a quorum is planned as a cluster of one, although its claim was never restored", () => {
+  const overrides = { recorded: { clusterId: "c1" }, pods: [unreachable(0)] };
+  expect(decide({ kind: "Failover", promotion: { ordinal: 0, compared: [] } }, overrides).step).toEqual({
+    kind: "Lifecycle",
+    desired: 1,
+    claims: [0],
+  });
+});

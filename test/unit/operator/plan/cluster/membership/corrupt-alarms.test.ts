@@ -33,3 +33,14 @@ test.each([
 ])("an alarm that %s leads to the right step", (_title, error, overrides, kind) => {
   expect(disarmFormerAlarm(alarmed(error, overrides), wait("QuorumLost", "", 1)).step.kind).toBe(kind);
 });
+
+test.each([
+  ["replaces an idle step", "None", {}, "DisarmCorrupt"],
+  ["does not replace another rule's step", "DeletePod", {}, "DeletePod"],
+  ["is not sent to a learner", "Wait", { isLearner: true }, "Wait"],
+  ["is not sent to a member of another cluster", "Wait", { clusterId: "c2" }, "Wait"],
+])("the request to disarm a former member's alarm %s", (_title, planned, fields, kind) => {
+  const process = running(0, { errors: ["memberID:12 alarm:CORRUPT"], ...fields });
+  const decision = { step: { kind: planned }, reason: "AsWanted", message: "" };
+  expect(disarmFormerAlarm(observed(1, { pods: [pod(0, { process })] }), decision).step.kind).toBe(kind);
+});

@@ -1,4 +1,8 @@
 import { expect, test } from "vitest";
+import {
+  nextToReplace,
+  replacementObstacle,
+} from "../../../../../../operator/plan/cluster/membership/replace-damaged.ts";
 import { memberDamage } from "../../../../../../operator/plan/cluster/member-damage.ts";
 import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { damageCondition } from "../../../../../../operator/plan/cluster/status/damage-condition.ts";
@@ -187,4 +191,36 @@ test("the second damaged member waits until the first has been replaced", () => 
 test("two members of five that refuse to start do not wait for each other", () => {
   const refusing = pod(3, { process: { ...REFUSING.process, memberId: "m3" } });
   expect(plan(damaged([REFUSING, refusing], {}, 5)).step).toMatchObject({ kind: "DeleteClaim", ordinal: 2 });
+});
+
+const refusingAt = (ordinal) => pod(ordinal, { process: { ...REFUSING.process, memberId: `m${ordinal}` } });
+const UNHEALTHY_AND_DAMAGED = pod(3, { process: running(3, { healthy: false, damage: FINDINGS }) });
+
+test.each([
+  [
+    "the finding is about another member's data",
+    [pod(2, { process: { ...REFUSING.process, memberId: "other" } })],
+    "its pod does not report the damage at present",
+  ],
+  ["another damaged member runs, but is unhealthy", [REFUSING, UNHEALTHY_AND_DAMAGED], "x-3 is unhealthy"],
+  ["it serves, and another damaged member is down", [refusingAt(3)], "x-3 is unhealthy"],
+  [
+    "another member refuses to start without a finding",
+    [REFUSING, pod(3, { process: { ...refusingAt(3).process, damage: [] } })],
+    "x-3 is unhealthy",
+  ],
+])("a damaged member of five keeps its volume if %s", (_, pods, obstacle) => {
+  expect(replacementObstacle(damaged(pods, {}, 5), voter(2))).toBe(obstacle);
+});
+
+test.each([
+  ["no longer reports its damage", unreachable(2)],
+  ["no longer confirms its damage", damagedPod(2, { state: "Clean" })],
+])("once its claim is being deleted, the replacement continues for a member that %s", (_, victim) => {
+  expect(plan(damaged([victim], withClaim(2, { terminating: true }))).step).toMatchObject({ kind: "DeletePod" });
+});
+
+test("the order of the member list does not change which damaged member is replaced first", () => {
+  const observation = damaged([damagedPod(1)], { members: [voter(2), voter(1), voter(0)] });
+  expect(nextToReplace(observation)).toEqual(voter(1));
 });

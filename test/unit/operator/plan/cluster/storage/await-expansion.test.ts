@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { awaitExpansion } from "../../../../../../operator/plan/cluster/storage/await-expansion.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, NOW_MS, observed } from "../../observed.ts";
 
@@ -27,4 +28,12 @@ test("the message lists the unfinished volumes with the provider's reports", () 
   expect(decisionFor({ stage: "Failed", report: "no space" }).message).toMatch(
     /: PVC data-x-0 has 2Gi of 3Gi; PVC data-x-1 has 2Gi of 3Gi \(no space\)$/,
   );
+});
+
+test.each([
+  ["belongs to another cluster", { isOwned: false }],
+  ["is being deleted", { terminating: true }],
+])("a failed expansion is not reported for a claim that %s", (_, fields) => {
+  const claims = [claim(0, { expansion: { desiredSize: "3Gi", stage: "Failed" }, ...fields })];
+  expect(awaitExpansion(observed(1, { claims }))).toBeUndefined();
 });

@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import { shrink } from "../../../../../../operator/plan/cluster/membership/replicas.ts";
 import { backupReadiness } from "../../../../../../operator/plan/backup/backup-readiness.ts";
 import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cluster-status.ts";
 import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
@@ -213,4 +214,50 @@ test.each([
 ])("a kept volume keeps its mark if it %s", (_, second, overrides) => {
   const observation = observed(2, { ...KEPT, members: [voter(0)], pods: [pod(0), second], ...overrides });
   expect(markClaimsFirst(observation, DELETION)).toBe(DELETION);
+});
+
+const behind = pod(2, { process: running(2, { healthy: false, site: { ...SITE, removed: ["m1"] } }) });
+const recordedAs = (fields) => ({ recorded: { clusterId: "c1", members: [{ name: "x-1", id: "m1", ...fields }] } });
+
+test.each([
+  ["has accepted its removal", { pods: [leader([]), waiting(1, "Owned")] }, "DeleteClaim"],
+  ["only an unhealthy member lists as removed", { pods: [leader([]), pod(1), behind] }, "MarkClaim"],
+  ["has no pod, and is unknown to the cluster", { pods: [leader([])], ...recordedAs({}) }, "MarkClaim"],
+  ["has left a standby, and has no pod", { ...STANDBY, pods: [pod(0)] }, "MarkClaim"],
+  [
+    "has left a standby with damaged data",
+    { ...STANDBY, ...SILENT, ...recordedAs({ damage: { since: "", findings: [] } }) },
+    "DeleteClaim",
+  ],
+  ["a standby still lists", { ...STANDBY, ...SILENT, members: [voter(0), voter(1)] }, "DeleteClaim"],
+  ["has rejoined since its volume was kept", { ...KEPT, members: [voter(0), voter(1)] }, "DeleteClaim"],
+])("the verdict on the volume of a member that %s", (_, overrides, kind) => {
+  const observation = observed(2, { members: [voter(0)], ...overrides });
+  expect(unlessLastCopy(observation, DELETION).step.kind).toBe(kind);
+});
+
+test.each([
+  ["a scale-down deletes a surplus claim", {}, "DeleteClaim"],
+  ["a scale-down passes over a kept claim", { isKept: true }, "ScaleStatefulSet"],
+])("%s", (_, fields, kind) => {
+  const claims = [claim(0), claim(2, fields)];
+  expect(shrink(observed(3, { cluster: { desired: 1 }, members: [voter(0)], claims }))?.step.kind).toBe(kind);
+});
+
+test.each([
+  ["keeps a volume", unlessLastCopy, { members: [voter(0)], pods: [leader([]), pod(1)] }],
+  ["updates a mark", markClaimsFirst, KEPT],
+])("the recorded operation continues while the operator %s", (_, rule, overrides) => {
+  const operation = { ...removal, target: "x-2", memberId: "m2" };
+  const observation = observed(2, { recorded: { clusterId: "c1", operation }, ...overrides });
+  expect(rule(observation, DELETION)).toMatchObject({ step: { kind: "MarkClaim" }, operation });
+});
+
+test.each([
+  ["is marked with the site's role", {}, [], "MarkClaim"],
+  ["is left unchanged if it belongs to another cluster", { isOwned: false }, [], "DeleteClaim"],
+  ["holds up no step if its mark was just refused", {}, [{ key: "MarkClaim 0", retryAtMs: NOW_MS + 1 }], "DeleteClaim"],
+])("the claim of a standby %s", (_, fields, refusals, kind) => {
+  const observation = observed(1, { ...STANDBY, claims: [claim(0, fields)], refusals });
+  expect(markClaimsFirst(observation, DELETION).step.kind).toBe(kind);
 });
