@@ -220,7 +220,7 @@ const behind = pod(2, { process: running(2, { healthy: false, site: { ...SITE, r
 const recordedAs = (fields) => ({ recorded: { clusterId: "c1", members: [{ name: "x-1", id: "m1", ...fields }] } });
 
 test.each([
-  ["has accepted its removal", { pods: [leader([]), waiting(1, "Owned")] }, "DeleteClaim"],
+  ["has accepted its removal", { pods: [leader([]), waiting(1, "Owned")], ...recordedAs({}) }, "DeleteClaim"],
   ["only an unhealthy member lists as removed", { pods: [leader([]), pod(1), behind] }, "MarkClaim"],
   ["has no pod, and is unknown to the cluster", { pods: [leader([])], ...recordedAs({}) }, "MarkClaim"],
   ["has left a standby, and has no pod", { ...STANDBY, pods: [pod(0)] }, "MarkClaim"],
