@@ -1,4 +1,4 @@
-import { renameSync, writeFileSync } from "node:fs";
+import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { VERIFIED_PARTS, type VerifyPosition } from "../../backend/verification.ts";
@@ -55,6 +55,8 @@ export class VerificationFile {
   /** Writes the file on the event loop, because the process is about to exit. */
   writeBeforeExit(saved: SavedVerification): void {
     try {
+      // The thread pool may still run the rename of an earlier write, which would replace this one.
+      rmSync(`${this.#path}.new`, { force: true });
       writeFileSync(`${this.#path}.exit`, this.#format(saved));
       renameSync(`${this.#path}.exit`, this.#path);
     } catch {
