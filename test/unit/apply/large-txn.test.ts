@@ -58,3 +58,13 @@ test("the check of a deletion's size finds the deletion after many other operati
   expect(runCounted(member, check("b")).pauses).toBe(2);
   expect(() => member.run(check("c"))).toThrow(expect.objectContaining({ fault: "deletion-too-large" }));
 });
+
+test("the revocation of a lease with many keys lets other work run once per slice, and not once per key", () => {
+  const member = new TestMachine();
+  member.apply({ leaseGrant: { ID: 7n, TTL: 60n } });
+  for (let n = 0; n < 1200; n++) member.put(`k${String(n)}`, "", 7n);
+  const { result, pauses } = runCounted(member, member.begin({ leaseRevoke: { ID: 7n } }));
+  expect(result.changes).toHaveLength(1200);
+  expect(pauses).toBeGreaterThanOrEqual(2);
+  expect(pauses).toBeLessThan(50);
+});

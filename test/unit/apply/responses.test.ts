@@ -1,5 +1,6 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
+import { COMPATIBILITIES } from "../../../server/base/compatibility.ts";
 import { DeleteRangeResponseSchema, RangeResponseSchema, TxnResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes, TestMachine, text } from "../../support/storage/test-machine.ts";
 
@@ -43,4 +44,13 @@ test("a deletion's response has the same size before and after it is encoded, al
   member.run(response.encode(true));
   expect(response.byteLength).toBe(expected.length);
   expect([...response.takeEncoded()]).toEqual([...expected]);
+});
+
+test.each([
+  ["3.6", "key-not-found"],
+  ["3.7", "lease-not-found"],
+])("as in etcd %s, a transaction's put that lacks both its key and its lease fails with %s", (release, fault) => {
+  const member = new TestMachine({ compatibility: COMPATIBILITIES[release] });
+  const request = { case: "requestPut", value: { key: bytes("a"), ignoreValue: true, lease: 7n } };
+  expect(member.apply({ txn: { success: [{ request }] } }).fault).toBe(fault);
 });

@@ -143,3 +143,12 @@ test("a read index covers an announcement, and is delivered once it is committed
   heal();
   expect(readIndexes()).toEqual([3, 3, 3]);
 });
+
+test("the leader announces a commit index only once to a follower that has not acknowledged its entries", () => {
+  const { group, leader, write } = setUp();
+  group.isDropped = ({ type, from }) => type === AppResp && from === 3n;
+  write("a");
+  const announcements = group.sent.filter(({ type, to }) => type === Announce && to === 3n);
+  expect(announcements.map(({ commit }) => commit)).toEqual([2, 3]);
+  expect(leader.ready().messages).toEqual([]);
+});

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
-import { DiskError } from "../../../server/ports/disk-error.ts";
+import { DiskError, noSpaceError } from "../../../server/ports/disk-error.ts";
 import { SegmentFiles } from "../../../server/wal/segment-files.ts";
 import { parseSegmentNames } from "../../../server/wal/segment-name.ts";
 import { PREPARED_FILE, SegmentPreparer } from "../../../server/wal/segment-preparer.ts";
@@ -92,4 +92,24 @@ test("a verification passes on a failed read, and does not report it as damage",
   const { disk } = await sampleLog();
   const beforeRead = () => Promise.reject(FAILURE);
   await expect(verifyWal({ disk, folder: FOLDER, from: 0, beforeRead })).rejects.toBe(FAILURE);
+});
+
+test("a segment that a full disk cannot retain takes the older retained ones with it, so that no gap remains", async () => {
+  const { disk, segments } = await sampleLog();
+  const files = await SegmentFiles.load(disk, FOLDER, segments);
+  await files.release(segments[1].firstIndex, 0);
+  expect(files.retainedCount).toBe(1);
+  const full = new DiskError("rename", FOLDER, noSpaceError());
+  disk.hook = (operation) => (operation === "rename" ? Promise.reject(full) : undefined);
+  await files.release(segments[2].firstIndex, 0);
+  expect(files.find(segments[1].firstIndex)).toBeUndefined();
+  expect(await disk.list(FOLDER)).not.toContain(`${segments[0].file}.retained`);
+});
+
+test("loading the segments fails if a retained one before a gap cannot be deleted", async () => {
+  const { disk, segments, paths } = await sampleLog();
+  await disk.rename(paths[0], `${paths[0]}.retained`);
+  await disk.remove(paths[1]);
+  disk.hook = failOn("remove");
+  await expect(SegmentFiles.load(disk, FOLDER, segments.slice(2))).rejects.toBe(FAILURE);
 });

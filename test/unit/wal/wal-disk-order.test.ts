@@ -151,3 +151,12 @@ test.each([
   await wal.close();
   expect(calls.includes("fillHole")).toBe(isFilled);
 });
+
+test("the size of the log from its last entry includes that entry if it is alone in the newest segment", async () => {
+  const { wal } = await newLog();
+  await append(wal, 1, 5000);
+  await append(wal, 2, 1000);
+  expect(wal.sizeFrom(2).bytes).toBeGreaterThan(1000);
+  expect(wal.sizeFrom(2).bytes).toBeLessThan(2000);
+  await wal.close();
+});

@@ -203,3 +203,14 @@ test("a member that has caught up with a leader ignores a later report of entrie
   guards.get(2n)?.onRecordedIndex(REPORTING_PEER, 100);
   expect(guards.get(2n)?.appliedIndexToReport()).toBe(4);
 });
+
+test("a heartbeat does not end an older copy's wait for the entries that the leader has announced", () => {
+  const { group, guards } = groupWithOlderCopies([1n, 2n], [2n]);
+  const guard = guards.get(2n)!;
+  group.cutOff.clear();
+  const { term } = group.elect(1n).basicStatus();
+  guard.shouldDrop(makeMessage({ type: MessageType.Announce, to: 2n, term, index: 5 }));
+  guard.shouldDrop(makeMessage({ type: MessageType.Heartbeat, to: 2n, term }));
+  guard.tick();
+  expect(guard.appliedIndexToReport()).toBe(0);
+});

@@ -172,3 +172,14 @@ test.each([
   change(guard);
   expect(await isAccepted).toBe(false);
 });
+
+test("a standby compares an accepted leader's log again in a new term, and refuses it if it has changed", async () => {
+  const logs = ["same"];
+  const { guard, acceptsLeader } = standbyOf(logs);
+  expect(await acceptsLeader()).toBe(true);
+  logs[0] = "other";
+  const deliver = vi.fn();
+  guard.offer({ type: MessageType.Heartbeat, from: 1n, term: 4 }, deliver);
+  await nextIteration();
+  expect(deliver).not.toHaveBeenCalled();
+});

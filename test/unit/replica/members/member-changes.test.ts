@@ -124,6 +124,7 @@ describe("the strict reconfiguration check matches etcd's", () => {
   // etcd server/etcdserver/api/membership: IsReadyToAddVotingMember; server.go: mayAddMember.
   test.each<[string, readonly MemberKind[], string]>([
     ["allows a second voter", ["healthy"], "proposed"],
+    ["rejects a second voter while the first has not started", ["unstarted"], "not-enough-started"],
     ["rejects a third voter while the second has not started", ["healthy", "unstarted"], "not-enough-started"],
     ["allows a third voter when two are healthy", ["healthy", "healthy"], "proposed"],
     ["rejects a third voter while one of two is down", ["healthy", "down"], "unhealthy"],

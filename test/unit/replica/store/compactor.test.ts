@@ -211,3 +211,20 @@ test("a compaction waits for a flush between its batches while the write buffer 
   await runIterations();
   expect(mvcc.compactionJobs).toHaveLength(0);
 });
+
+test("a compaction lets other work run between the slices of one batch", async () => {
+  const { replica, compactor, runIterations } = setUp();
+  const testMachine = new TestMachine();
+  for (let at = 0; at < 1200; at++) testMachine.put(`key${String(at % 1100)}`, "v");
+  replica.machine = testMachine.machine;
+  const { mvcc } = testMachine.machine;
+  const order = [];
+  vi.spyOn(mvcc, "deleteRows").mockImplementation(() => {
+    order.push("slice");
+    setImmediate(() => order.push("other work"));
+  });
+  mvcc.scheduleCompaction(1200);
+  compactor.start();
+  await runIterations();
+  expect(order.slice(0, 3)).toEqual(["slice", "other work", "slice"]);
+});

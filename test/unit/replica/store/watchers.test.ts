@@ -1,4 +1,4 @@
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../../server/backend/scan-aborted-error.ts";
 import type { Revision } from "../../../../server/base/ids.ts";
@@ -63,6 +63,16 @@ describe("watchers", () => {
     testMachine.put("a", "4");
     expect(sink.received).toEqual(["2 a=1", "3 a=2", "4 a=3", "5 a=4"]);
     expect(sink.headers).toEqual([4, 4, 4, 5]);
+  });
+
+  test("a sink learns that its watcher has fallen behind as soon as it refuses further events", async () => {
+    const sink = Object.assign(new TestSink(), { accepts: 2, onBehind: vi.fn() });
+    watch(0, sink);
+    testMachine.put("a", "1");
+    expect(sink.onBehind).not.toHaveBeenCalled();
+    testMachine.put("a", "2");
+    expect(sink.onBehind).toHaveBeenCalledOnce();
+    await runIterations();
   });
 
   test("a slow watcher gets history in chunks, without repeated scans to the end of the history", async () => {

@@ -78,3 +78,7 @@ test.each([
 ])("the budget anticipates only the removal of a ready voter: the last member %s", (_, all, members, desired, kept) => {
   expect(readyPodsToKeep(all, members, desired)).toBe(kept);
 });
+
+test("does not count a learner whose pod does not exist yet", () => {
+  expect(readyPodsToKeep(pods(3), [...voters(3), learnerAt(3)], 4)).toBe(2);
+});

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { clusterConditions } from "../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import type { ClusterObject, Observation } from "../../../../../operator/plan/cluster/observation.ts";
+import { applyObjectsFirst } from "../../../../../operator/plan/cluster/objects.ts";
 import { plan } from "../../../../../operator/plan/plan.ts";
 import { refusalKey } from "../../../../../operator/plan/cluster/refusal-backoff.ts";
 import type { Refusal } from "../../../../../operator/plan/cluster/refusal.ts";
@@ -126,4 +127,16 @@ test("a queued upgrade delays only the change to the StatefulSet", () => {
   expect(plan(observed(3, { objects: [STATEFUL_SET], members: [voter(0), voter(1), voter(2)] })).step.kind).toBe(
     "ApplyObject",
   );
+});
+
+test.each([
+  [2, "ScaleStatefulSet"],
+  [3, "Wait"],
+])("if only the third pod needs a refused Secret, a new StatefulSet with %i pods leads to %s", (replicas, kind) => {
+  const observation = observed(3, {
+    statefulSet: undefined,
+    objects: [{ kind: "Secret", name: "x-2-tls", state: "Missing", maxPodsIfMissing: 2 }],
+    refusals: [refusal({ kind: "ApplyObject", object: "Secret", name: "x-2-tls" })],
+  });
+  expect(applyObjectsFirst(observation, { step: { kind: "ScaleStatefulSet", replicas } }).step.kind).toBe(kind);
 });

@@ -6,7 +6,7 @@ import { etcdCluster } from "../../../../../support/operator/operator-objects.ts
 import { majoritySurvives } from "../../../../../../operator/plan/cluster/lifecycle/survivors.ts";
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
 import { markClaimsFirst } from "../../../../../../operator/plan/cluster/storage/claim-marks.ts";
-import { unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
+import { unknownMemberId, unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { ordinalsForMembers } from "../../../../../../operator/types/cluster/ordinal-limit.ts";
 import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
@@ -260,4 +260,10 @@ test.each([
 ])("the claim of a standby %s", (_, fields, refusals, kind) => {
   const observation = observed(1, { ...STANDBY, claims: [claim(0, fields)], refusals });
   expect(markClaimsFirst(observation, DELETION).step.kind).toBe(kind);
+});
+
+test("a volume's member counts as unknown only if the member list could be read", () => {
+  const pods = [leader([]), pod(1)];
+  expect(unknownMemberId(observed(1, { pods }), 1)).toBe("m1");
+  expect(unknownMemberId(observed(1, { pods, members: undefined }), 1)).toBeUndefined();
 });
