@@ -37,7 +37,7 @@ const readRemovalMarker = (host) => RemovalMarker.read(host.options({ memberFold
 const unreachable = () => Promise.reject(new Error("the peer is unreachable"));
 
 /** Returns a host after these steps, with everything synced. */
-async function hostAfter(...steps) {
+async function hostAfter(steps) {
   const host = new AuditedHost();
   for (const step of steps) await step(host);
   for (const [path, content] of [["", "a folder"], ...(await contents(host.disk))])
@@ -160,7 +160,7 @@ const OPERATIONS = [
 describe.each(OPERATIONS)("%s", (_, steps, run, leftToExit) => {
   let original, finished;
   beforeAll(async () => {
-    original = await hostAfter(...steps);
+    original = await hostAfter(steps);
     finished = original.copy();
     await run(finished);
   });
@@ -194,19 +194,19 @@ test.each([
   ["the old data aside", "/data/owner.json", ["/data/former", "/data"]],
   ["the new data into place", "/data/restoring.new/member", ["/data", "/data/restoring.new"]],
 ])("a replacement that has moved %s syncs the destination and then the source", async (_, last, folders) => {
-  const host = (await hostAfter(OLD_AND_NEW)).copy();
+  const host = (await hostAfter([OLD_AND_NEW])).copy();
   await replace(true)(host);
   const next = host.calls.indexOf(`rename ${last}`) + 1;
   expect(host.calls.slice(next, next + 2)).toEqual(folders.map((path) => `syncFolder ${path}`));
 });
 
 test("a directory that has gone back to etcd keeps none of Kvorum's locks", async () => {
-  const host = await hostAfter(ofEtcd, toKvorum, LOCKS, withFiles("/data/lock/owner"), toEtcd);
+  const host = await hostAfter([ofEtcd, toKvorum, LOCKS, withFiles("/data/lock/owner"), toEtcd]);
   expect([...(await contents(host.disk)).keys()].filter((path) => path.includes("lock"))).toEqual([]);
 });
 
 test("a staged store durably loses its source file before anything else, so that a part is never resumed", async () => {
-  const host = (await hostAfter(withFiles("/data/member/store.converting/source.json"))).copy();
+  const host = (await hostAfter([withFiles("/data/member/store.converting/source.json")])).copy();
   await removeStagedStore(host.options().disk, host.folder);
   const { store, source } = stagedPaths(host.folder);
   expect(host.calls.slice(-3)).toEqual([`remove ${source}`, `syncFolder ${store}`, `remove ${store}`]);
