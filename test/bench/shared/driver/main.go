@@ -38,6 +38,9 @@ var steps = map[string]func(*store, context.Context) (figures, error){
 	"steady-count": (*store).steadyCount,
 	"steady":       (*store).steady,
 
+	"api-servers-fill": (*store).apiServersFill,
+	"api-servers":      (*store).runAPIServers,
+
 	"flood-fill":    (*store).floodFill,
 	"flood-puts":    flooding((*flood).puts),
 	"flood-lists":   flooding((*flood).lists),
@@ -89,6 +92,8 @@ func main() {
 	flag.UintVar(&s.attempts, "attempts", 0, "attempts per request; 0 keeps the client's default")
 	flag.IntVar(&s.rate, "rate", 0, "updates per second of the steady load")
 	flag.DurationVar(&s.warmUp, "warm-up", 0, "how long the steady load runs before it is measured")
+	flag.IntVar(&s.listRate, "list-rate", 0, "namespace lists per second of the API servers")
+	flag.DurationVar(&s.quiet, "quiet", 0, "how long the watches stay open after the steady load")
 	flag.DurationVar(&s.compactEvery, "compact-every", 0, "time between the compactions of the steady load")
 	flag.DurationVar(&s.compactFirst, "compact-first", 0, "time until the first compaction; 0 means compact-every")
 	flag.DurationVar(&s.compactLag, "compact-lag", 0, "age of the revision to which the steady load compacts; 0 means compact-every")
@@ -123,7 +128,7 @@ func main() {
 	if err := s.connect(); err != nil {
 		log.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), s.warmUp+s.duration+stepTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), s.warmUp+s.duration+s.quiet+stepTimeout)
 	defer cancel()
 	result, err := step(s, ctx)
 	if err != nil {

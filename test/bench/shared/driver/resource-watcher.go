@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
@@ -20,33 +19,47 @@ type resourceWatcher struct {
 	newest    atomic.Int64
 }
 
-func watchResource(ctx context.Context, client *clientv3.Client, r *resource, fromRevision int64) (*resourceWatcher, error) {
-	watch := client.Watch(clientv3.WithRequireLeader(ctx), r.prefix,
-		clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithRev(fromRevision), clientv3.WithCreatedNotify())
+func watchResource(ctx context.Context, client *clientv3.Client, r *resource, fromRevision int64, options ...clientv3.OpOption) (*resourceWatcher, error) {
+	options = append(options, clientv3.WithPrefix(), clientv3.WithPrevKV(), clientv3.WithRev(fromRevision), clientv3.WithCreatedNotify())
+	watch := client.Watch(clientv3.WithRequireLeader(ctx), r.prefix, options...)
 	if created := <-watch; !created.Created || created.Err() != nil {
 		return nil, fmt.Errorf("the watch of %s was not created: %v", r.prefix, created.Err())
 	}
 	return &resourceWatcher{resource: r, watch: watch}, nil
 }
 
-// receive checks events until the watch ends. For each one, it calls record with the time at which the update was due.
-func (w *resourceWatcher) receive(record func(due time.Time)) error {
-	size := w.resource.valueBytes
+// receive checks responses until the watch ends, and passes each one on.
+func (w *resourceWatcher) receive(onResponse func(clientv3.WatchResponse)) error {
+	var progress int64
 	for response := range w.watch {
 		if err := response.Err(); err != nil {
 			return err
 		}
+		if response.IsProgressNotify() {
+			progress = max(progress, response.Header.Revision)
+		}
 		for _, event := range response.Events {
-			if len(event.Kv.Value) != size || event.PrevKv == nil || len(event.PrevKv.Value) != size {
+			if !hasValues(event, w.resource.valueBytes) {
 				return fmt.Errorf("the event of revision %d lacks its value or its previous value", event.Kv.ModRevision)
 			}
-			record(dueTime(event.Kv.Value))
+			if event.Kv.ModRevision <= progress {
+				return fmt.Errorf("the event of revision %d came after the progress notification of %d", event.Kv.ModRevision, progress)
+			}
+		}
+		onResponse(response)
+		for _, event := range response.Events {
 			w.revisions = append(w.revisions, event.Kv.ModRevision)
 			w.newest.Store(event.Kv.ModRevision)
 			w.count.Add(1)
 		}
 	}
 	return errors.New("the watch ended")
+}
+
+// hasValues reports whether an event has a value unless it deletes, and a previous value unless it creates.
+func hasValues(event *clientv3.Event, size int) bool {
+	return (event.Type == clientv3.EventTypeDelete || len(event.Kv.Value) == size) &&
+		(event.IsCreate() || len(event.PrevKv.GetValue()) == size)
 }
 
 // awaitAll fails unless the watcher receives exactly the acknowledged writes, in order. No write may be in flight.

@@ -30,26 +30,27 @@ type resource struct {
 	revisions []int64
 }
 
-// resources are the objects of the steady load. The store's key count is the number of pods.
+// resources are the objects of plainTraffic. The store's key count is the number of pods.
 // The large objects are neither watched nor listed, and most runs have none.
 type resources struct{ leases, pods, nodes, events, large *resource }
 
+func (s *store) newResource(prefix string, keys, valueBytes int) *resource {
+	key := func(number int) string { return fmt.Sprintf("%s%016x", prefix, keyID(number)) }
+	r := &resource{store: *s, prefix: prefix, key: key}
+	r.keys, r.valueBytes = keys, valueBytes
+	return r
+}
+
 func (s *store) resources() resources {
-	newResource := func(prefix string, keys, valueBytes int) *resource {
-		key := func(number int) string { return fmt.Sprintf("%s%016x", prefix, keyID(number)) }
-		r := &resource{store: *s, prefix: prefix, key: key}
-		r.keys, r.valueBytes = keys, valueBytes
-		return r
-	}
 	nodes := max(1, s.keys/podsPerNode)
-	pods := newResource(prefix, s.keys, 6000)
+	pods := s.newResource(prefix, s.keys, 6000)
 	pods.key = podKey
 	return resources{
-		leases: newResource("/registry/leases/kube-node-lease/", nodes, 500),
+		leases: s.newResource("/registry/leases/kube-node-lease/", nodes, 500),
 		pods:   pods,
-		nodes:  newResource("/registry/minions/", nodes, 12_000),
-		events: newResource("/registry/events/default/", 0, 800),
-		large:  newResource("/registry/configmaps/", s.largeKeys, s.largeValueBytes),
+		nodes:  s.newResource("/registry/minions/", nodes, 12_000),
+		events: s.newResource("/registry/events/default/", 0, 800),
+		large:  s.newResource("/registry/configmaps/", s.largeKeys, s.largeValueBytes),
 	}
 }
 
@@ -81,7 +82,11 @@ func (r resources) forUpdate(number int) *resource {
 }
 
 func (s *store) steadyFill(ctx context.Context) (figures, error) {
-	for _, each := range s.resources().filled() {
+	return fillResources(ctx, s.resources().filled())
+}
+
+func fillResources(ctx context.Context, all []*resource) (figures, error) {
+	for _, each := range all {
 		if _, err := each.fillKeys(ctx, each.key); err != nil {
 			return nil, err
 		}
@@ -147,20 +152,30 @@ func (r *resource) create(ctx context.Context, client *clientv3.Client, key stri
 	return err
 }
 
-// putIfUnchanged writes a value that starts with the time at which the update was due, and records the new revision.
+// putIfUnchanged writes a stamped value, and records the new revision.
 func (r *resource) putIfUnchanged(ctx context.Context, client *clientv3.Client, key string, revision int64, due time.Time, options ...clientv3.OpOption) (*clientv3.TxnResponse, error) {
-	stamp := binary.LittleEndian.AppendUint64(nil, uint64(due.Sub(epoch)))
 	response, err := client.Txn(ctx).
 		If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).
-		Then(clientv3.OpPut(key, string(stamp)+r.newValue()[len(stamp):], options...)).
+		Then(clientv3.OpPut(key, r.stampedValue(due), options...)).
 		Else(clientv3.OpGet(key)).
 		Commit()
 	if err == nil && response.Succeeded {
-		r.mutex.Lock()
-		defer r.mutex.Unlock()
-		r.revisions = append(r.revisions, response.Header.Revision)
+		r.acknowledge(response.Header.Revision)
 	}
 	return response, err
+}
+
+// acknowledge records the revision of a write, which every watcher of the resource must then receive.
+func (r *resource) acknowledge(revision int64) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.revisions = append(r.revisions, revision)
+}
+
+// stampedValue returns a value that starts with the time at which its update was due.
+func (r *resource) stampedValue(due time.Time) string {
+	stamp := binary.LittleEndian.AppendUint64(nil, uint64(due.Sub(epoch)))
+	return string(stamp) + r.newValue()[len(stamp):]
 }
 
 // dueTime returns the time at which the update that wrote a value was due.

@@ -5,58 +5,64 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-const listsPerSecond = 1
-
-// longTTL, in seconds, outlasts the run.
-const longTTL = 24 * 60 * 60
-
 type steadySettings struct {
-	rate, largeRate, largeKeys, largeValueBytes    int
-	warmUp, compactEvery, compactFirst, compactLag time.Duration
+	rate, listRate, largeRate, largeKeys, largeValueBytes int
+	warmUp, quiet, compactEvery, compactFirst, compactLag time.Duration
 }
 
-// steadyLoad is Kubernetes traffic at a fixed rate. Each of the store's connections acts as one API server.
+// steadyLoad sends traffic at a fixed rate, compacts, and measures. A steadyTraffic decides what it sends.
 type steadyLoad struct {
 	*store
-	objects    resources
-	eventLease clientv3.LeaseID
-	watchers   []*resourceWatcher
-	list       operation
-	fail       context.CancelCauseFunc
+	watchers []*resourceWatcher
+	fail     context.CancelCauseFunc
+	period   atomic.Pointer[period]
+}
 
-	createdEvents atomic.Int64
-	period        atomic.Pointer[period]
+// steadyTraffic is the requests of a steady load.
+type steadyTraffic struct {
+	// update makes one write, and returns its number of value bytes.
+	update    func(ctx context.Context, number int, due time.Time) (int, error)
+	sideLoads []sideLoad
+	// addFigures may add to the figures after the measured time.
+	addFigures func(context.Context, figures) error
+}
+
+// sideLoad is a kind of request that has its own schedule beside the updates.
+type sideLoad struct {
+	name      string
+	perSecond int
+	run       scheduled
 }
 
 // period holds the samples of the warm-up, or of the measured time after it.
 type period struct {
 	updates, largeUpdates, watchDelays, lists, startDelays, roundTrips latencies
 	parts                                                              updateParts
-	valueBytes, compactions                                            atomic.Int64
+	valueBytes, compactions, progressNotifications                     atomic.Int64
 }
 
-// steady warms up and then measures. It reports a phase at the start and at the end of the measured time, so that the
+// runSteadily warms up and then measures. It reports a phase at the start and at the end of the measured time, so that the
 // caller can read the members' counters. It writes the histograms for the pooled percentiles to the file, if any.
-func (s *store) steady(ctx context.Context) (figures, error) {
+func (s *store) runSteadily(ctx context.Context, start func(*steadyLoad, context.Context) (steadyTraffic, error)) (figures, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	load := &steadyLoad{store: s, objects: s.resources(), fail: fail}
-	load.list = load.objects.pods.namespaceLister()
+	load := &steadyLoad{store: s, fail: fail}
 	load.period.Store(&period{})
-	load.createdEvents.Store(int64(s.from))
-	if err := load.startBackground(ctx); err != nil {
+	traffic, err := start(load, ctx)
+	if err != nil {
 		return nil, err
 	}
-	if _, err := load.run(ctx, s.warmUp); err != nil {
+	load.startBackground(ctx)
+	if _, err := load.run(ctx, traffic, s.warmUp); err != nil {
 		return nil, err
 	}
 	if err := s.flush(); err != nil {
@@ -65,101 +71,128 @@ func (s *store) steady(ctx context.Context) (figures, error) {
 	measured := &period{}
 	load.period.Store(measured)
 	report(figures{"measuring": 1})
-	elapsed, err := load.run(ctx, s.duration)
+	elapsed, err := load.run(ctx, traffic, s.duration)
 	if err != nil {
 		return nil, err
 	}
 	report(figures{"measuring": 0})
-	return measured.figures(elapsed), cmp.Or(s.flush(), measured.saveHistograms(s.file), context.Cause(ctx))
-}
-
-// startBackground starts the watchers, the compactions and the relay's probe, which all run until the context ends.
-func (l *steadyLoad) startBackground(ctx context.Context) error {
-	lease, err := l.connection(0).Grant(ctx, longTTL)
-	if err != nil {
-		return err
+	result := measured.figures(elapsed)
+	if err := cmp.Or(s.flush(), measured.saveHistograms(s.file), context.Cause(ctx)); err != nil {
+		return nil, err
 	}
-	l.eventLease = lease.ID
-	revision, err := l.currentRevision(ctx)
-	if err != nil {
-		return err
-	}
-	for _, client := range l.connections {
-		for _, each := range l.objects.watched() {
-			watcher, err := watchResource(ctx, client, each, revision+1)
-			if err != nil {
-				return err
-			}
-			l.watchers = append(l.watchers, watcher)
-			record := func(due time.Time) { l.period.Load().watchDelays.add(time.Since(due)) }
-			go func() { l.fail(fmt.Errorf("a watcher of %s failed: %w", each.prefix, watcher.receive(record))) }()
+	if traffic.addFigures != nil {
+		if err := traffic.addFigures(ctx, result); err != nil {
+			return nil, err
 		}
 	}
+	return result, load.stayQuiet(ctx, result)
+}
+
+// stayQuiet keeps the watches open without traffic. Before that, it reports the load's figures as a phase.
+func (l *steadyLoad) stayQuiet(ctx context.Context, result figures) error {
+	if l.quiet == 0 {
+		return nil
+	}
+	report(result)
+	sleepUnlessDone(ctx, l.quiet)
+	report(figures{"quietEnded": 1})
+	return l.awaitEvents(ctx)
+}
+
+func sleepUnlessDone(ctx context.Context, duration time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(duration):
+	}
+}
+
+// watch starts a watcher that runs until the context ends. It times every put, and passes it to onPut.
+func (l *steadyLoad) watch(ctx context.Context, client *clientv3.Client, r *resource, fromRevision int64, onPut func(*mvccpb.KeyValue), options ...clientv3.OpOption) error {
+	watcher, err := watchResource(ctx, client, r, fromRevision, options...)
+	if err != nil {
+		return err
+	}
+	l.watchers = append(l.watchers, watcher)
+	record := func(response clientv3.WatchResponse) {
+		samples := l.period.Load()
+		if response.IsProgressNotify() {
+			samples.progressNotifications.Add(1)
+		}
+		for _, event := range response.Events {
+			if event.Type == clientv3.EventTypePut {
+				samples.watchDelays.add(time.Since(dueTime(event.Kv.Value)))
+				onPut(event.Kv)
+			}
+		}
+	}
+	go func() { l.fail(fmt.Errorf("a watcher of %s failed: %w", r.prefix, watcher.receive(record))) }()
+	return nil
+}
+
+// startBackground starts the compactions and the relay's probe, which run until the context ends.
+func (l *steadyLoad) startBackground(ctx context.Context) {
 	go func() { l.fail(fmt.Errorf("a compaction failed: %w", l.compactRegularly(ctx))) }()
 	if l.echo != "" {
 		record := func(sent time.Time) { l.period.Load().roundTrips.add(time.Since(sent)) }
 		go func() { l.fail(fmt.Errorf("the relay's probe failed: %w", l.probeRelay(ctx, record))) }()
 	}
-	return nil
 }
 
-// run sends updates and lists, and waits for their watch events. It returns the time until the last update ended.
-func (l *steadyLoad) run(ctx context.Context, duration time.Duration) (time.Duration, error) {
+// run sends the traffic, and waits for its watch events. It returns the time until the last update ended.
+func (l *steadyLoad) run(ctx context.Context, traffic steadyTraffic, duration time.Duration) (time.Duration, error) {
 	var sideLoads sync.WaitGroup
-	startSideLoad := func(name string, perSecond int, run scheduled) {
+	for _, each := range traffic.sideLoads {
 		sideLoads.Add(1)
 		go func() {
 			defer sideLoads.Done()
-			if err := atFixedRate(ctx, perSecond, duration, run); err != nil {
-				l.fail(fmt.Errorf("%s failed: %w", name, err))
+			if err := atFixedRate(ctx, each.perSecond, duration, each.run); err != nil {
+				l.fail(fmt.Errorf("%s failed: %w", each.name, err))
 			}
 		}()
 	}
-	startSideLoad("a list", listsPerSecond, l.listOnce)
-	startSideLoad("an update of a large object", l.largeRate, l.updateLargeOnce)
 	start := time.Now()
-	if err := atFixedRate(ctx, l.rate, duration, l.updateOnce); err != nil {
+	if l.rate == 0 {
+		sleepUnlessDone(ctx, duration)
+	} else if err := atFixedRate(ctx, l.rate, duration, l.timedUpdates(traffic)); err != nil {
 		l.fail(fmt.Errorf("an update failed: %w", err))
 	}
 	elapsed := max(duration, time.Since(start))
 	sideLoads.Wait()
+	return elapsed, l.awaitEvents(ctx)
+}
+
+// awaitEvents fails if the load has failed, or unless every watcher receives exactly the acknowledged writes.
+func (l *steadyLoad) awaitEvents(ctx context.Context) error {
 	if err := context.Cause(ctx); err != nil {
-		return 0, err
+		return err
 	}
 	for _, watcher := range l.watchers {
 		if err := watcher.awaitAll(ctx); err != nil {
-			return 0, err
+			return err
 		}
 	}
-	return elapsed, nil
+	return nil
 }
 
-func (l *steadyLoad) updateOnce(ctx context.Context, number int, due time.Time) (err error) {
-	samples := l.period.Load()
-	samples.startDelays.add(time.Since(due))
-	client, r := l.connection(number), l.objects.forUpdate(number)
-	if r == l.objects.events {
-		err = r.create(ctx, client, r.key(int(l.createdEvents.Add(1))), due, l.eventLease)
-	} else {
-		err = r.update(ctx, client, r.key(rand.IntN(r.keys)), due, &samples.parts)
+func (l *steadyLoad) timedUpdates(traffic steadyTraffic) scheduled {
+	return func(ctx context.Context, number int, due time.Time) error {
+		samples := l.period.Load()
+		samples.startDelays.add(time.Since(due))
+		valueBytes, err := traffic.update(ctx, number, due)
+		samples.updates.add(time.Since(due))
+		samples.valueBytes.Add(int64(valueBytes))
+		return err
 	}
-	samples.updates.add(time.Since(due))
-	samples.valueBytes.Add(int64(r.valueBytes))
-	return err
 }
 
-func (l *steadyLoad) updateLargeOnce(ctx context.Context, number int, due time.Time) error {
-	samples, r := l.period.Load(), l.objects.large
-	err := r.update(ctx, l.connection(number), r.key(rand.IntN(r.keys)), due, &updateParts{})
-	samples.largeUpdates.add(time.Since(due))
-	samples.valueBytes.Add(int64(r.valueBytes))
-	return err
-}
-
-func (l *steadyLoad) listOnce(ctx context.Context, number int, due time.Time) error {
-	err := l.list(ctx, l.connection(number))
-	l.period.Load().lists.add(time.Since(due))
-	return err
+// namespaceLists returns the side load that lists a namespace. The function client picks the connection of each list.
+func (l *steadyLoad) namespaceLists(pods *resource, perSecond int, client func(number int) *clientv3.Client) sideLoad {
+	list := pods.namespaceLister()
+	return sideLoad{"a list", perSecond, func(ctx context.Context, number int, due time.Time) error {
+		err := list(ctx, client(number))
+		l.period.Load().lists.add(time.Since(due))
+		return err
+	}}
 }
 
 // compactRegularly compacts to an earlier revision. By default it is that of one interval before, as in kube-apiserver.
@@ -197,6 +230,9 @@ func (p *period) figures(elapsed time.Duration) figures {
 		"perSecond":   float64(len(p.updates.sorted())) / elapsed.Seconds(),
 		"valueBytes":  float64(p.valueBytes.Load()),
 		"compactions": float64(p.compactions.Load()),
+	}
+	if count := p.progressNotifications.Load(); count > 0 {
+		result["progressPerSecond"] = float64(count) / elapsed.Seconds()
 	}
 	p.updates.summarizeInto(result, "update")
 	p.parts.gets.summarizeInto(result, "get")

@@ -43,12 +43,9 @@ func (s *store) connect() error {
 		Backoff:           backoff.Config{BaseDelay: 10 * time.Millisecond, Multiplier: 1, MaxDelay: 10 * time.Millisecond},
 		MinConnectTimeout: time.Minute,
 	})
-	var tlsConfig *tls.Config
-	if !s.tls.Empty() {
-		var err error
-		if tlsConfig, err = s.tls.ClientConfig(); err != nil {
-			return err
-		}
+	tlsConfig, err := s.clientTLS()
+	if err != nil {
+		return err
 	}
 	endpoints := strings.Split(s.endpoint, ",")
 	for number := range min(s.clients, maxConnections) {
@@ -65,6 +62,14 @@ func (s *store) connect() error {
 		s.connections = append(s.connections, connection)
 	}
 	return nil
+}
+
+// clientTLS returns nil if the step has no certificates.
+func (s *store) clientTLS() (*tls.Config, error) {
+	if s.tls.Empty() {
+		return nil, nil
+	}
+	return s.tls.ClientConfig()
 }
 
 // connection returns the connection of the client with this number.

@@ -86,7 +86,7 @@ func (s *store) watchAsAPIServers(ctx context.Context, pods *resource, fail func
 			return nil, err
 		}
 		watchers = append(watchers, watcher)
-		go func() { fail(fmt.Errorf("a watcher failed: %w", watcher.receive(func(time.Time) {}))) }()
+		go func() { fail(fmt.Errorf("a watcher failed: %w", watcher.receive(func(clientv3.WatchResponse) {}))) }()
 	}
 	return watchers, nil
 }
