@@ -40,7 +40,8 @@ func (w *resourceWatcher) receive(onResponse func(clientv3.WatchResponse)) error
 		}
 		for _, event := range response.Events {
 			if !hasValues(event, w.resource.valueBytes) {
-				return fmt.Errorf("the event of revision %d lacks its value or its previous value", event.Kv.ModRevision)
+				return fmt.Errorf("the %s of revision %d has %d bytes and a previous value of %d bytes, but the objects have %d. The member is at revision %d",
+					event.Type, event.Kv.ModRevision, len(event.Kv.Value), len(event.PrevKv.GetValue()), w.resource.valueBytes, response.Header.Revision)
 			}
 			if event.Kv.ModRevision <= progress {
 				return fmt.Errorf("the event of revision %d came after the progress notification of %d", event.Kv.ModRevision, progress)

@@ -226,13 +226,11 @@ func (l *steadyLoad) currentRevision(ctx context.Context) (int64, error) {
 
 func (p *period) figures(elapsed time.Duration) figures {
 	result := figures{
-		"operations":  float64(len(p.updates.sorted())),
-		"perSecond":   float64(len(p.updates.sorted())) / elapsed.Seconds(),
-		"valueBytes":  float64(p.valueBytes.Load()),
-		"compactions": float64(p.compactions.Load()),
-	}
-	if count := p.progressNotifications.Load(); count > 0 {
-		result["progressPerSecond"] = float64(count) / elapsed.Seconds()
+		"operations":        float64(len(p.updates.sorted())),
+		"perSecond":         float64(len(p.updates.sorted())) / elapsed.Seconds(),
+		"valueBytes":        float64(p.valueBytes.Load()),
+		"compactions":       float64(p.compactions.Load()),
+		"progressPerSecond": float64(p.progressNotifications.Load()) / elapsed.Seconds(),
 	}
 	p.updates.summarizeInto(result, "update")
 	p.parts.gets.summarizeInto(result, "get")
