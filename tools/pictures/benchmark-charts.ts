@@ -42,7 +42,7 @@ function failedCalls(row: ReportRow): Bar {
 }
 
 function steadyChart(title: string, figure: string): BarChart {
-  const pairs = STEADY_REPORTS.flatMap((report) => figurePairs(report, figure));
+  const pairs = figurePairs(STEADY_REPORTS, figure);
   return { title, notes: ["Steady traffic. Shorter is better."], scale: "shared", pairs };
 }
 
@@ -50,12 +50,12 @@ function productionChart(title: string, better: "Longer" | "Shorter", figure: st
   const store = storedRows(PRODUCTION_REPORT).find(({ subject }) => subject === "Store")?.cells[""];
   if (store === undefined) throw new Error(`the report ${PRODUCTION_REPORT} does not describe its store`);
   const notes = [`One member, ${store}.`, `${better} is better. Each pair has its own scale.`];
-  return { title, notes, scale: "independent", pairs: figurePairs(PRODUCTION_REPORT, figure) };
+  return { title, notes, scale: "independent", pairs: figurePairs([PRODUCTION_REPORT], figure) };
 }
 
-function figurePairs(report: string, figure: string): readonly BarPair[] {
-  const rows = storedRows(report).filter(({ cells }) => cells["Figure"] === figure);
-  if (rows.length === 0) throw new Error(`the report ${report} has no figure "${figure}"`);
+function figurePairs(reports: readonly string[], figure: string): readonly BarPair[] {
+  const rows = reports.flatMap(storedRows).filter(({ cells }) => cells["Figure"] === figure);
+  if (rows.length === 0) throw new Error(`the figure "${figure}" is not in ${reports.join(" or ")}`);
   return rows.map((row) => ({
     name: row.subject.replace(/^./, (first) => first.toUpperCase()),
     Kvorum: bar(row, "Kvorum"),
