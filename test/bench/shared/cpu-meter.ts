@@ -55,13 +55,18 @@ export async function withCpuPerOperation(members: readonly Member[], load: () =
 export function readCpu(member: Member): CpuReading | undefined {
   if (!member.isRunning) return undefined;
   const { pid } = member;
-  const folder = `/proc/${String(pid)}/task`;
   return unlessExited(() => {
-    const threads = readdirSync(folder).flatMap((thread) => {
-      const stat = unlessExited(() => readFileSync(`${folder}/${thread}/stat`, "utf8"));
-      return stat === undefined ? [] : [[thread, statCpuSeconds(stat)] as const];
-    });
+    const threads = readThreadFiles(pid, "stat").map(([thread, stat]) => [thread, statCpuSeconds(stat)] as const);
     return { pid, seconds: processCpuSeconds(pid), threadSeconds: new Map(threads) };
+  });
+}
+
+/** Reads one file of each thread in /proc. There are none if the process has exited. */
+export function readThreadFiles(pid: number, file: string): readonly (readonly [thread: string, text: string])[] {
+  const folder = `/proc/${String(pid)}/task`;
+  return (unlessExited(() => readdirSync(folder)) ?? []).flatMap((thread) => {
+    const text = unlessExited(() => readFileSync(`${folder}/${thread}/${file}`, "utf8"));
+    return text === undefined ? [] : [[thread, text] as const];
   });
 }
 

@@ -2,7 +2,7 @@ import { cpuLabels } from "../shared/cpu-usage.ts";
 import type { TableLayout } from "../shared/table.ts";
 import { stepName, type SteadyCase } from "./cases.ts";
 
-/** The highest ratios Kvorum ÷ etcd that meet the targets of all cases. */
+/** The highest ratios Kvorum ÷ etcd that meet the common targets. */
 const MAX_RATIOS: Readonly<Record<string, number>> = {
   updateMedianMs: 1,
   updateP99Ms: 1,
@@ -25,10 +25,12 @@ export const STEADY_LABELS = {
   watchP99Ms: "watch delay, p99 ms",
   listMedianMs: "namespace list, median ms",
   cpuPercent: "CPU of a member, % of a core",
+  wakeUpsPerSecond: "wake-ups of a member per second",
   ...cpuLabels("update"),
   writtenPerByte: "bytes that a member writes per byte of value",
   diskReadMib: "read from the disk by a member, MiB",
   anonymousMib: "anonymous memory of a member, MiB",
+  quietAnonymousMib: "the same after the quiet time, MiB",
   compactions: "compactions",
   startDelayMedianMs: "client's start delay, median ms",
   startDelayP99Ms: "client's start delay, p99 ms",
@@ -40,7 +42,11 @@ export const STEADY_LABELS = {
 export function steadyLayout(cases: readonly SteadyCase[]): TableLayout {
   return {
     heading: "Case",
-    labels: STEADY_LABELS,
+    labels: {
+      ...STEADY_LABELS,
+      progressPerSecond: "progress notifications per second",
+      expiredEvents: "expired events",
+    },
     stableFigures: {
       updateMedianMs: "cost",
       getMedianMs: "cost",
@@ -50,8 +56,10 @@ export function steadyLayout(cases: readonly SteadyCase[]): TableLayout {
       cpuPercent: "cost",
       anonymousMib: "cost",
     },
+    limits: { quietAnonymousMib: { bound: "at most", ratio: 90 } },
     target: (step, figure) => {
-      const ratio = cases.find((each) => stepName(each) === step)?.maxRatios?.[figure] ?? MAX_RATIOS[figure];
+      const { maxRatios, hasOnlyOwnTargets = false } = cases.find((each) => stepName(each) === step) ?? {};
+      const ratio = maxRatios?.[figure] ?? (hasOnlyOwnTargets ? undefined : MAX_RATIOS[figure]);
       return ratio === undefined ? undefined : { bound: "at most", ratio };
     },
   };

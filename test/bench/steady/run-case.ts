@@ -1,8 +1,9 @@
+import { must } from "../../../server/base/assert.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
 import type { Disturbance } from "../shared/disturbance.ts";
-import { driverFor, type Figures } from "../shared/driver.ts";
+import { driverFor, type DriverFlags, type Figures } from "../shared/driver.ts";
 import { driverTlsFlags, issueCertificate } from "../shared/mutual-tls.ts";
 import { settle } from "../shared/settle.ts";
 import { supervise } from "../shared/supervise.ts";
@@ -11,14 +12,19 @@ import type { Options } from "./options.ts";
 import { Relays } from "./relays.ts";
 import { UsageMeter } from "./usage-meter.ts";
 
+/** The connections of a fill, and those of the driver's step `steady`. */
 export const API_SERVERS = 3;
+/** kubeadm sets this flag. */
+const PROGRESS_FLAG = "--watch-progress-notify-interval=5s";
+/** The figures that have a meaning without updates. */
+const IDLE_FIGURES = new Set(["cpuPercent", "wakeUpsPerSecond", "anonymousMib", "progressPerSecond"]);
 const MIN_QUOTA_BYTES = 8 * 1024 ** 3;
-/** Upper estimates for the objects of `driver/resources.go`. A pod's bytes include its share of a node and a lease. */
+/** Upper estimates for the objects of both steady loads. A pod's bytes include its share of the other objects. */
 const BYTES_PER_POD = 7500;
 const BYTES_PER_UPDATE = 3500;
 
 /** Estimates the bytes that one member stores if it never reclaims any. */
-export function storeBytes({ rate }: SteadyCase, { pods, seconds, warmUpSeconds }: Options): number {
+export function storeBytes({ rate, pods, seconds, warmUpSeconds }: SteadyCase): number {
   return steadyStoreBytes(pods, rate * (warmUpSeconds + seconds));
 }
 
@@ -34,25 +40,21 @@ export async function* runCase(
   server: Contender,
   driverProgram: string,
 ): AsyncGenerator<StepResult> {
-  const { rate, roundTripMs } = steadyCase;
+  const { roundTripMs } = steadyCase;
   await using cleanUp = new AsyncDisposableStack();
-  const scratch = scratchFolder(cleanUp);
-  const tls = steadyCase.hasTls === true ? await issueCertificate(scratch) : undefined;
+  const tls = await issueCertificate(scratchFolder(cleanUp));
   const relays = roundTripMs === undefined ? undefined : cleanUp.use(new Relays(driverProgram, roundTripMs));
   const layout = {
     size: steadyCase.members,
-    quotaBytes: Math.max(MIN_QUOTA_BYTES, 4 * storeBytes(steadyCase, options)),
-    ...(tls && { tls }),
+    quotaBytes: Math.max(MIN_QUOTA_BYTES, 4 * storeBytes(steadyCase)),
+    tls,
     ...(relays && { advertisedPeerPort: (_index: number, peerPort: number) => relays.start(peerPort) }),
   };
-  const { members, endpoints, folder } = await startCluster(server, layout, cleanUp);
+  const withProgress = { ...server, flags: [PROGRESS_FLAG, ...server.flags] };
+  const { members, endpoints, folder } = await startCluster(withProgress, layout, cleanUp);
   const { signal } = cleanUp.adopt(new AbortController(), (controller) => controller.abort());
   const flags = {
-    rate,
-    "warm-up": `${String(options.warmUpSeconds)}s`,
-    "compact-every": `${String(options.compactEverySeconds)}s`,
-    // The Go client would otherwise hide a failed read by repeating it.
-    attempts: 1,
+    ...loadFlags(steadyCase, options),
     folder,
     ...driverTlsFlags(tls),
     ...(relays && { echo: relays.echoAddress }),
@@ -60,7 +62,9 @@ export async function* runCase(
   const meter = cleanUp.use(new UsageMeter(members));
   let machine: DisturbanceMeter | undefined;
   let disturbance: Disturbance | undefined;
-  const onPhase = ({ measuring }: Figures): void => {
+  let usage: Figures | undefined;
+  const onPhase = (phase: Figures): void => {
+    const { measuring, operations, quietEnded } = phase;
     if (measuring === 1) {
       machine = cleanUp.use(new DisturbanceMeter());
       meter.start();
@@ -69,19 +73,33 @@ export async function* runCase(
       meter.stop();
       disturbance = machine?.read();
     }
+    // The driver also reports the load's figures before a quiet time, whose disk writes must not count.
+    if (operations !== undefined) usage ??= meter.figures(phase);
+    if (quietEnded === 1) usage = { ...usage, quietAnonymousMib: meter.currentAnonymousMib() };
   };
-  const workload = { keys: options.pods, valueBytes: 0, seconds: options.seconds };
+  const workload = { keys: steadyCase.pods, valueBytes: 0, seconds: steadyCase.seconds };
   const driver = driverFor(driverProgram, workload, { flags, signal, onPhase });
   await supervise(`fill, ${server.label}`, members, async () => {
-    await driver(endpoints.join(","), "steady-fill", API_SERVERS);
+    await driver(endpoints.join(","), "api-servers-fill", API_SERVERS);
     await settle(members);
   });
   const load = await supervise(`steady load, ${server.label}`, members, () =>
-    driver(endpoints.join(","), "steady", API_SERVERS),
+    driver(endpoints.join(","), "api-servers", 1),
   );
-  yield {
-    step: stepName(steadyCase),
-    figures: { ...load, ...meter.figures(load) },
-    disturbance,
+  const figures = Object.entries({ ...load, ...must(usage) }).filter(
+    ([name]) => steadyCase.rate > 0 || IDLE_FIGURES.has(name),
+  );
+  yield { step: stepName(steadyCase), figures: Object.fromEntries(figures), disturbance };
+}
+
+function loadFlags({ rate, listRate = 0, warmUpSeconds, quietSeconds }: SteadyCase, options: Options): DriverFlags {
+  return {
+    rate,
+    "list-rate": listRate,
+    "warm-up": `${String(warmUpSeconds)}s`,
+    quiet: `${String(quietSeconds)}s`,
+    "compact-every": rate === 0 ? "24h" : `${String(options.compactEverySeconds)}s`,
+    // The Go client would otherwise hide a failed read by repeating it.
+    attempts: 1,
   };
 }

@@ -52,7 +52,9 @@ test("the steady table has the median of the rounds with their range, also for a
 
 test.each([
   ["writeMedianMs", { zones: 0.7 }],
-  ["listMedianMs", { one: 1 }],
+  ["listMedianMs", { lists: 1.3 }],
+  ["cpuPercent", { one: 0.9, three: 1, zones: 0.9, regions: 0.9, idle: 1 }],
+  ["anonymousMib", { one: 2, three: 2, zones: 2, regions: 2, small: 2 }],
   ["updateMedianMs", { one: 1, three: 1, zones: 1, regions: 0.6 }],
   ["updateP99Ms", { one: 1, three: 1, zones: 1, regions: 1 }],
 ])("each steady case has its target for %s", (figure, expected) => {
