@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Random } from "../../../server/base/prng.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { deploymentBody } from "./deployment-body.ts";
 import { KubeFailure, type KubeApi } from "./kube-api.ts";
-import { DEPLOYMENT_LABEL, unsettledReasons } from "./settled.ts";
+import { unsettledReasons } from "./settled.ts";
 import type { WriteTimes } from "./write-times.ts";
 
 const RETRY_PAUSE_MS = 200;
@@ -116,21 +117,4 @@ export class ScalingRounds {
       }
     }
   }
-}
-
-function deploymentBody(name: string): unknown {
-  const labels = { [DEPLOYMENT_LABEL]: name };
-  return {
-    apiVersion: "apps/v1",
-    kind: "Deployment",
-    metadata: { name, labels },
-    spec: {
-      replicas: 0,
-      selector: { matchLabels: labels },
-      template: {
-        metadata: { labels },
-        spec: { terminationGracePeriodSeconds: 5, containers: [{ name: "main", image: "simulated" }] },
-      },
-    },
-  };
 }

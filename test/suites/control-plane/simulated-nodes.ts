@@ -119,9 +119,11 @@ export class SimulatedNodes {
     for (let round = 0; !this.#isStopped; round++) {
       for (const name of this.#names) {
         if (this.#isStopped) return;
+        // The pause includes the renewal, so that the rate does not depend on the store's latency.
+        const pause = sleep(LEASE_RENEWAL_MS / this.#names.length);
         // A failed renewal is retried in the next round. A node is considered lost only after several failures.
         await this.#api.mergePatch(`${LEASES_PATH}/${name}`, { spec: leaseSpec(name) }).catch(() => undefined);
-        await sleep(LEASE_RENEWAL_MS / this.#names.length);
+        await pause;
       }
     }
   }

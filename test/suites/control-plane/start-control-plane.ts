@@ -33,6 +33,8 @@ export interface ControlPlaneOptions {
   readonly compactionMs: number;
   /** Whether the controller manager and the scheduler each hold a Lease, and exit if they cannot renew it. */
   readonly isLeaderElected?: boolean;
+  /** Further flags that `startControlPlane` passes to its programs. */
+  readonly flags?: { readonly apiServer?: readonly string[]; readonly controllerManager?: readonly string[] };
 }
 
 /** kube-apiserver, kube-controller-manager and kube-scheduler on loopback, backed by a store that accepts only TLS. */
@@ -81,8 +83,8 @@ export async function startApiServer(options: ControlPlaneOptions, flags: readon
 
 /** Starts all three programs and resolves once the API server is ready. */
 export async function startControlPlane(options: ControlPlaneOptions): Promise<ControlPlane> {
-  const { folder, isLeaderElected = false } = options;
-  const { api, apiServer, kubeconfig, accountKey, caFile } = await startApiServer(options);
+  const { folder, isLeaderElected = false, flags = {} } = options;
+  const { api, apiServer, kubeconfig, accountKey, caFile } = await startApiServer(options, flags.apiServer);
   const controllerManager = new ControlPlaneProgram(folder, "kube-controller-manager", [
     `--kubeconfig=${kubeconfig("system:kube-controller-manager")}`,
     "--use-service-account-credentials",
@@ -93,6 +95,7 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
     // With the default of 20 requests per second, this rate limit would determine how long a scaling round takes.
     "--kube-api-qps=200",
     "--kube-api-burst=400",
+    ...(flags.controllerManager ?? []),
   ]);
   const scheduler = new ControlPlaneProgram(folder, "kube-scheduler", [
     `--kubeconfig=${kubeconfig("system:kube-scheduler")}`,
@@ -102,6 +105,12 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
     "--kube-api-burst=400",
   ]);
   return { api, apiServer, controllerManager, scheduler };
+}
+
+/** Replaces the API server's process, and resolves once the new one is ready. */
+export async function restartApiServer({ api, apiServer }: ControlPlane): Promise<void> {
+  await apiServer.restart();
+  await waitUntilReady(api, apiServer);
 }
 
 async function waitUntilReady(api: KubeApi, apiServer: ControlPlaneProgram): Promise<void> {

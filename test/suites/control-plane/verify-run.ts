@@ -114,7 +114,10 @@ export async function verifyWatchesAgree(verdicts: Verdicts, { plane, watchers }
 }
 
 /** Checks that each member holds the objects that the API server lists. */
-export async function verifyMembersAgree(verdicts: Verdicts, { plane, cluster }: Run): Promise<void> {
+export async function verifyMembersAgree(
+  verdicts: Verdicts,
+  { plane, cluster }: Pick<Run, "plane" | "cluster">,
+): Promise<void> {
   const mismatches: string[] = [];
   let objects = 0;
   for (const resource of WATCHED_RESOURCES) {
