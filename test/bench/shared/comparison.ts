@@ -21,6 +21,8 @@ export type ServerRun = (server: Contender, driverProgram: string) => AsyncItera
 export interface Comparison extends ComparisonOptions {
   readonly title: string;
   readonly workload: Setup;
+  /** The program that sends the load, if it is not the Go driver. The driver is then not built, and its path is empty. */
+  readonly client?: string;
   readonly layout: TableLayout;
   readonly fileName: string;
   readonly rounds: number;
@@ -31,13 +33,10 @@ export interface Comparison extends ComparisonOptions {
 
 /** Runs the rounds, prints the report and saves it. The order of the servers is reversed in every second round. */
 export async function compare(verdicts: Verdicts, comparison: Comparison): Promise<void> {
-  const { contenders, runs, layout, out, maxRepeats = 0 } = comparison;
-  const setup = describeSetup(contenders, [
-    ...comparison.workload,
-    ["Rounds", String(comparison.rounds)],
-    ["Disk", describeDevice()],
-  ]);
-  const driverProgram = buildDriver();
+  const { contenders, runs, layout, out, client, maxRepeats = 0 } = comparison;
+  const workload: Setup = [...comparison.workload, ["Rounds", String(comparison.rounds)], ["Disk", describeDevice()]];
+  const setup = describeSetup(contenders, workload, client);
+  const driverProgram = client === undefined ? buildDriver() : "";
   const plan = Array.from({ length: comparison.rounds }, (_, index) => index + 1).flatMap((round) =>
     runs.map((run) => ({ round, ...run })),
   );

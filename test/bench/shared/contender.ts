@@ -55,12 +55,14 @@ export function etcdContender(flags = ""): Contender {
 export interface Layout extends Pick<ClusterOptions, "size" | "tls" | "advertisedPeerPort"> {
   readonly quotaBytes: number;
   readonly wrapper?: readonly string[];
+  /** Further flags for the first start of each member. */
+  readonly memberFlags?: readonly (readonly string[])[];
 }
 
 /** Starts a cluster that is removed with `cleanUp`, or when this process exits. */
 export async function startCluster(
   server: Contender,
-  { quotaBytes, wrapper = [], ...layout }: Layout,
+  { quotaBytes, wrapper = [], memberFlags = [], ...layout }: Layout,
   cleanUp: AsyncDisposableStack,
 ): Promise<Cluster> {
   const cgroups = cleanUp.use(new DisposableStack());
@@ -76,6 +78,7 @@ export async function startCluster(
   });
   folders.add(cluster.folder);
   cleanUp.defer(() => cluster.destroy());
+  for (const [index, flags] of memberFlags.entries()) cluster.member(index).start(...flags);
   await cluster.start();
   return cluster;
 }

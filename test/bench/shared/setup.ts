@@ -5,11 +5,13 @@ import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Contender } from "./contender.ts";
 
+const GO_CLIENT = `etcd's Go client ${NEWER_ETCD}`;
+
 /** The conditions of a benchmark run, as name and value pairs. */
 export type Setup = readonly (readonly [name: string, value: string])[];
 
 /** Returns the command, the versions and the hardware as table rows. Throws if a server cannot be started. */
-export function describeSetup(contenders: readonly Contender[], workload: Setup): Setup {
+export function describeSetup(contenders: readonly Contender[], workload: Setup, client: string = GO_CLIENT): Setup {
   const memory = `${(totalmem() / 1024 ** 3).toFixed(0)} GiB of memory`;
   const commit = spawnSync("git", ["describe", "--always", "--dirty"], { cwd: repositoryRoot, encoding: "utf8" });
   return [
@@ -21,7 +23,7 @@ export function describeSetup(contenders: readonly Contender[], workload: Setup)
     ["Checkout", commit.status === 0 ? commit.stdout.trim() : "unknown"],
     ...workload,
     ...contenders.map((contender) => [contender.label, describeServer(contender)] as const),
-    ["Client", `etcd's Go client ${NEWER_ETCD}, on the same cores`],
+    ["Client", `${client}, on the same cores`],
     ["Hardware", `${cpus()[0]?.model ?? "unknown"}, ${String(availableParallelism())} cores, ${memory}`],
     ["Load average before the run", (loadavg()[0] ?? 0).toFixed(1)],
   ];
