@@ -1,6 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { Command } from "commander";
 import { Verdicts } from "../support/harness/verdicts.ts";
+import { controlPlane } from "./control-plane/control-plane.ts";
+import { controlPlaneCommand } from "./control-plane/options.ts";
 import { cores } from "./cores/cores.ts";
 import { coresCommand } from "./cores/options.ts";
 import { crowd } from "./crowd/crowd.ts";
@@ -27,6 +29,7 @@ const DEFAULT_COMMAND = productionCommand();
 const BENCHMARKS = [
   [DEFAULT_COMMAND, production],
   [steadyCommand(), steady],
+  [controlPlaneCommand(), controlPlane],
   [largeCommand(), large],
   [tenantsCommand(), tenants],
   [replicatedCommand(), replicated],

@@ -86,6 +86,12 @@ export const TIMED_STEPS: readonly Step[] = [
     bench("steady", "--also", BASELINE_COMMIT),
   ),
   step(
+    "bench-control-plane",
+    "A Kubernetes control plane, beside etcd",
+    ["idle CPUs", "Linux", "etcd", "Kubernetes"],
+    bench("control-plane"),
+  ),
+  step(
     "bench-replicated",
     "The cost of replication, beside etcd",
     ["idle CPUs", "Linux", "etcd", "Go"],
