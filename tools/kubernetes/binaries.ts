@@ -3,6 +3,7 @@ import { releasedEtcdBinaries } from "../programs/etcd-binaries.ts";
 import {
   goBinaries,
   goBinary,
+  goModuleSource,
   hasBinaries,
   fetchPrebuiltBinaries,
   programPath,
@@ -145,4 +146,21 @@ export function kubernetesBinaryForVersion(minor: string, name: string): string 
 export function kubeadmBinary(): string {
   const builds = [{ name: "kubeadm", path: "k8s.io/kubernetes/cmd/kubeadm" }];
   return goBinary([{ ...kubernetesModule(KUBERNETES_MINOR), builds }], "kubeadm");
+}
+
+/** Builds the tests of one of Kubernetes' packages, such as `test/integration/etcd`, and returns the program's path. */
+export function kubernetesTestBinary(path: string): string {
+  const { releaseLayout: _layout, conda: _conda, ...module } = kubernetesModule(KUBERNETES_MINOR);
+  const name = `${path.replaceAll("/", "-")}.test`;
+  return goBinary([{ ...module, builds: [{ name, path: `k8s.io/kubernetes/${path}`, isTest: true }] }], name);
+}
+
+/** Returns the folder with the sources of Kubernetes, and downloads them if necessary. */
+export function kubernetesSource(): string {
+  return goModuleSource(`k8s.io/kubernetes@${kubernetesReleaseOf(KUBERNETES_MINOR)}`);
+}
+
+/** Like `kubernetesSource`, for a module that Kubernetes publishes from its `staging` folder, such as `api`. */
+export function kubernetesStagingSource(name: string): string {
+  return goModuleSource(`k8s.io/${name}@${kubernetesReleaseOf(KUBERNETES_MINOR).replace("v1.", "v0.")}`);
 }

@@ -50,7 +50,13 @@ export interface GoModule {
 export interface GoProgram {
   readonly name: string;
   readonly path: string;
+  /** Whether the program is the package's tests. */
+  readonly isTest?: boolean;
 }
+
+/** Tests find their data files by the paths of their sources, so those are not trimmed. */
+const BUILD_TESTS = ["test", "-c", "-vet=off", "-gcflags=all=-dwarf=false"] as const;
+const BUILD_PROGRAM = ["build", "-trimpath"] as const;
 
 const GO_ENVIRONMENT = { GOFLAGS: "-mod=mod", CGO_ENABLED: "0" } as const;
 
@@ -200,12 +206,20 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
     console.log(`  ${module.name}: downloading its Go modules …`);
     go("get", ...module.require);
   }
-  for (const { name, path } of missing) {
+  for (const { name, path, isTest } of missing) {
     const startMs = performance.now();
     console.log(`  ${name}: building …`);
     const tags = module.tags === undefined ? [] : ["-tags", module.tags];
     installProgram(module, name, (tempPath) => {
-      go("build", "-trimpath", "-ldflags", module.ldflags ?? "-s -w", ...tags, "-o", tempPath, path);
+      go(
+        ...(isTest ? BUILD_TESTS : BUILD_PROGRAM),
+        "-ldflags",
+        module.ldflags ?? "-s -w",
+        ...tags,
+        "-o",
+        tempPath,
+        path,
+      );
     });
     console.log(`  ${name}: built in ${formatElapsed(startMs)}`);
   }

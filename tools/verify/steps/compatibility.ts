@@ -46,6 +46,12 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     withIoThreads(node(ROBUSTNESS, "--rounds", "3")),
   ),
   step(
+    "kubernetes-integration",
+    "Kubernetes' own integration tests of its storage",
+    ["root", "etcd", "Go"],
+    suite("kubernetes-integration/kubernetes-integration"),
+  ),
+  step(
     "clients",
     "Go, Java, Python, Rust and Node clients",
     ["Linux", "Go", "mvn", "python3", "cargo"],
