@@ -10,11 +10,13 @@ import { DialSchemes, type PeerSecurity } from "./dial-schemes.ts";
 import { fixedLookup, type PodAddresses } from "./pod-addresses.ts";
 import { readMessage } from "./read-message.ts";
 
+/** A peer closes an idle connection after this time. */
+const PEER_IDLE_MS = 5000;
 /**
- * etcd closes a connection after 5 idle seconds. This client closes it earlier, so that no request is sent on a closing
- * connection.
+ * This client closes it earlier, so that no request is sent on a closing connection. The time must still exceed the
+ * 4 seconds between a member's polls of its peers, or each poll would cost a TLS handshake.
  */
-const IDLE_CONNECTION_MS = 4000;
+const IDLE_CONNECTION_MS = 4500;
 /** The maximum number of idle connections that are kept for one peer URL. It covers renewals and other calls together. */
 const MAX_IDLE_CONNECTIONS = 104;
 /** The TCP keepalive time. The kernel closes a connection after about ten probes without a response. */
@@ -71,7 +73,13 @@ export class PeerClient {
   constructor(options: PeerClientOptions) {
     this.#options = options;
     this.#schemes = new DialSchemes(options.security ?? "by-url-scheme");
-    const poolOptions = { keepAlive: true, timeout: IDLE_CONNECTION_MS, maxFreeSockets: MAX_IDLE_CONNECTIONS };
+    const poolOptions = {
+      keepAlive: true,
+      timeout: IDLE_CONNECTION_MS,
+      // Node subtracts this from the time that a Kvorum peer announces, and uses the result if it is shorter.
+      agentKeepAliveTimeoutBuffer: PEER_IDLE_MS - IDLE_CONNECTION_MS,
+      maxFreeSockets: MAX_IDLE_CONNECTIONS,
+    };
     this.#pooledAgents = createAgents(poolOptions, options.tls);
     this.#dedicatedAgents = createAgents({ keepAlive: false }, options.tls);
   }

@@ -6,7 +6,7 @@ import type { PeerClient } from "./peer-client.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
 /** The probe interval, as in etcd. */
-const PROBE_INTERVAL_MS = 4000;
+export const PROBE_INTERVAL_MS = 4000;
 /** A larger difference between the clocks of two members is logged as a warning. */
 const MAX_CLOCK_DIFFERENCE_MS = 1000;
 

@@ -12,7 +12,7 @@ import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 
 /** How often the members' versions are polled (etcd's monitorVersionInterval). */
-const POLL_INTERVAL_MS = 4000;
+export const POLL_INTERVAL_MS = 4000;
 const PEER_TIMEOUT_MS = 1000;
 /** The bytes of the log that are scanned at a time. */
 const PAGE_BYTES = 1024 * 1024;
