@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { isZero } from "../base/bytes.ts";
+import { isZero, plainBytes } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import type { Disk, DiskFile } from "../ports/disk.ts";
 import { WireError } from "../proto/wire-error.ts";
@@ -168,7 +168,7 @@ class ReadWindow {
   readonly #file: DiskFile;
   readonly #minReadBytes: number;
   start = 0;
-  bytes = new Uint8Array();
+  bytes: Uint8Array = new Uint8Array();
 
   constructor(file: DiskFile, size: number, minReadBytes: number) {
     this.#file = file;
@@ -183,7 +183,7 @@ class ReadWindow {
   /** Loads at least [offset, offset + length). The file must contain that range. */
   async moveTo(offset: number, length: number): Promise<void> {
     const readBytes = Math.min(Math.max(length, this.#minReadBytes), this.size - offset);
-    this.bytes = new Uint8Array(await this.#file.read(offset, readBytes));
+    this.bytes = plainBytes(await this.#file.read(offset, readBytes));
     this.start = offset;
     if (this.bytes.length < length) throw new WalError("the file was truncated during reading", this.path, offset);
   }
