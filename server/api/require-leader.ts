@@ -1,7 +1,7 @@
 import { DomainError } from "../base/domain-error.ts";
 import { NO_NODE } from "../base/ids.ts";
 import type { Node } from "../node/node.ts";
-import type { Timer } from "../ports/clock.ts";
+import { ROUGHLY, type Timer } from "../ports/clock.ts";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler } from "../rpc/service.ts";
 import { InterruptibleStream } from "./interruptible-stream.ts";
 import { followsRedirects } from "./redirect/follows-redirects.ts";
@@ -61,7 +61,7 @@ class LeaderMonitor {
     const { clock, config } = this.#node;
     const stream = new InterruptibleStream(call);
     this.#streams.add(stream);
-    this.#timer ??= clock.every(config.tickMs * config.electionTicks, () => this.#check());
+    this.#timer ??= clock.every(config.tickMs * config.electionTicks, () => this.#check(), ROUGHLY);
     try {
       await stream.run(handle);
     } finally {

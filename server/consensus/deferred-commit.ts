@@ -1,10 +1,13 @@
 import type { Index } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import { ROUGHLY, type Clock, type Timer } from "../ports/clock.ts";
 import { EntryType, type Entry } from "../proto/raft-message.ts";
 import type { Wal } from "../wal/wal.ts";
 
-/** The longest time that a commit index waits to be written together with new entries. */
-const DEFER_MS = 10;
+/**
+ * The longest time that a commit index waits to be written together with new entries. It exceeds the gaps between the
+ * writes of a quiet cluster, because a separate write also makes the next append take two system calls instead of one.
+ */
+const DEFER_MS = 500;
 
 export interface DeferredCommitOptions {
   readonly clock: Clock;
@@ -47,7 +50,7 @@ export class DeferredCommit {
     if (previousCommit < this.#lastConfChangeIndex) return false;
     const { clock } = this.#options;
     this.#deferredSinceMs ??= clock.monotonicMs();
-    this.#timer ??= clock.after(DEFER_MS, this.#onTimer);
+    this.#timer ??= clock.after(DEFER_MS, this.#onTimer, ROUGHLY);
     return true;
   }
 
@@ -63,7 +66,7 @@ export class DeferredCommit {
   readonly #onTimer = (): void => {
     const { clock } = this.#options;
     const remainingMs = (this.#deferredSinceMs ?? -Infinity) + DEFER_MS - clock.monotonicMs();
-    if (remainingMs >= 1) this.#timer = clock.after(Math.floor(remainingMs), this.#onTimer);
+    if (remainingMs >= 1) this.#timer = clock.after(Math.floor(remainingMs), this.#onTimer, ROUGHLY);
     else this.flush();
   };
 }

@@ -63,7 +63,7 @@ export class GrpcServer {
     const limits = isSecure(socket) && this.#options.onPlainRequest ? this.#tlsLimits : this.#limits;
     const connection = new GrpcConnection(socket, this.#calls, this.#options, limits, this.#accounts);
     this.#connections.add(connection);
-    this.#tickTimer ??= every(1000, () => this.#tick());
+    this.#tickTimer ??= every(1000, () => this.#tick(), { isRough: true });
     socket.on("error", ignore);
     socket.once("close", () => {
       this.#connections.delete(connection);

@@ -21,8 +21,8 @@ import type { SocketAccounts } from "./socket-accounts.ts";
  * connections.
  */
 const MAX_EVENTS_PER_ITERATION = 64;
-/** How long a ping's ACK may be delayed (see `Connection.hasDelayedPingAck`). */
-export const PING_ACK_DELAY_MS = 50;
+/** A ping's ACK may be delayed this long, and then until the next beat (see `Connection.hasDelayedPingAck`). */
+const PING_ACK_DELAY_MS = 50;
 /** How long a client has to disconnect after its last response. Closing immediately could discard its unread data. */
 const LINGER_MS = 1000;
 /** How long a client has to read that last response. */
@@ -234,7 +234,7 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
   #schedulePingAck(): void {
     if (this.#isPingAckScheduled) return;
     this.#isPingAckScheduled = true;
-    if (delayedAcks.push(this) === 1) after(PING_ACK_DELAY_MS, endAckDelays, { keepsAlive: false });
+    if (delayedAcks.push(this) === 1) after(PING_ACK_DELAY_MS, endAckDelays, { isRough: true });
   }
 
   endPingAckDelay(): void {

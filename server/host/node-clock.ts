@@ -21,8 +21,8 @@ export const nodeClock: Clock = {
  */
 export const memberClock: Clock = {
   ...nodeClock,
-  after: (delayMs, run) => outsideClientWork(after, delayMs, run),
-  every: (periodMs, run) => outsideClientWork(every, periodMs, run),
+  after: (delayMs, run, options) => outsideClientWork(after, delayMs, run, options),
+  every: (periodMs, run, options) => outsideClientWork(every, periodMs, run, options),
   nextIteration: (run) => {
     outsideClientWork(eventLoop.nextIteration, run);
   },

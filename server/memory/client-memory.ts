@@ -1,5 +1,5 @@
 import { FairQueue, type Origin } from "../base/fair-queue.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import { ROUGHLY, type Clock, type Timer } from "../ports/clock.ts";
 import { AbandonedRequests } from "./abandoned-requests.ts";
 import type { AccountOwner, ClientLink, ConnectionAccount } from "./connection-account.ts";
 import { ConnectionBudget } from "./connection-budget.ts";
@@ -115,7 +115,7 @@ export class ClientMemory {
   }
 
   open(link: ClientLink): ConnectionAccount {
-    this.#timer ??= this.#clock.every(CONNECTION_POLL_MS, () => this.#poll());
+    this.#timer ??= this.#clock.every(CONNECTION_POLL_MS, () => this.#poll(), ROUGHLY);
     return this.#connections.add(link);
   }
 

@@ -3,6 +3,16 @@ export interface Timer {
   cancel(): void;
 }
 
+export interface TimerOptions {
+  /**
+   * Lets the timer run up to 100 ms late, so that it can share a wake-up with others. If it repeats every 4 s or less
+   * often, it may run 600 ms late. The mean period of a repeating timer stays exact.
+   */
+  readonly isRough?: boolean;
+}
+
+export const ROUGHLY: TimerOptions = { isRough: true };
+
 /** Provides time, timers and event-loop scheduling. It is injected so that a simulation can control them. */
 export interface Clock {
   /** Milliseconds on a monotonic clock of unspecified origin. */
@@ -14,8 +24,8 @@ export interface Clock {
    * between two readings are meaningful.
    */
   suspendedMs(): number;
-  after(delayMs: number, run: () => void): Timer;
-  every(periodMs: number, run: () => void): Timer;
+  after(delayMs: number, run: () => void, options?: TimerOptions): Timer;
+  every(periodMs: number, run: () => void, options?: TimerOptions): Timer;
   /** Runs a callback after all input of the current event-loop iteration has been handled. */
   nextIteration(run: () => void): void;
 }

@@ -5,7 +5,7 @@ import { DomainError, type Fault } from "../base/domain-error.ts";
 import type { Term } from "../base/ids.ts";
 import type { Redirection } from "../base/redirection.ts";
 import { ConsensusStats } from "../consensus/consensus-stats.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import { ROUGHLY, type Clock, type Timer } from "../ports/clock.ts";
 import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
 import type { OperationDurations } from "./operation-durations.ts";
 
@@ -288,14 +288,16 @@ export class Proposals<Outcome> implements ProposalSource {
    * timeout, so the map is ordered by deadline.
    */
   #armSweep(): void {
-    this.#sweepTimer ??= this.#options.clock.after(SWEEP_MS, () => {
-      this.#sweepTimer = undefined;
-      this.#rejectStaleQueued();
-      const countBefore = this.#waiters.size;
-      this.#rejectStaleAccepted();
-      const isAnyAwaited = this.#waiters.size > this.#queue.length;
-      if (this.#waiters.size < countBefore && !isAnyAwaited) this.#options.onAbandoned();
-      if (this.#waiters.size > 0) this.#armSweep();
-    });
+    this.#sweepTimer ??= this.#options.clock.after(SWEEP_MS, this.#sweep, ROUGHLY);
   }
+
+  readonly #sweep = (): void => {
+    this.#sweepTimer = undefined;
+    this.#rejectStaleQueued();
+    const countBefore = this.#waiters.size;
+    this.#rejectStaleAccepted();
+    const isAnyAwaited = this.#waiters.size > this.#queue.length;
+    if (this.#waiters.size < countBefore && !isAnyAwaited) this.#options.onAbandoned();
+    if (this.#waiters.size > 0) this.#armSweep();
+  };
 }

@@ -1,6 +1,7 @@
 import { after, type RunningTimer } from "./after.ts";
+import { BEAT_MS } from "./beat.ts";
 
-/** How long a deadline may wait for its timer. Most calls end sooner, and never need one. */
+/** How long a deadline waits for its timer, and then for the next beat. Most calls end sooner, and never need one. */
 const ARM_DELAY_MS = 50;
 
 const unarmed: Deadline[] = [];
@@ -17,8 +18,8 @@ export class Deadline implements RunningTimer {
   constructor(delayMs: number, run: () => void) {
     this.#dueMs = performance.now() + delayMs;
     this.#run = run;
-    if (delayMs <= ARM_DELAY_MS) this.#arm();
-    else if (unarmed.push(this) === 1) after(ARM_DELAY_MS, Deadline.#armAll, { keepsAlive: false });
+    if (delayMs <= ARM_DELAY_MS + BEAT_MS) this.#arm();
+    else if (unarmed.push(this) === 1) after(ARM_DELAY_MS, Deadline.#armAll, { isRough: true });
   }
 
   cancel(): void {

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { hexId, type Index, type NodeId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import { ROUGHLY, type Clock, type Timer } from "../ports/clock.ts";
 import type { LogHistory } from "../ports/log-comparison.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Metrics } from "../ports/metrics.ts";
@@ -91,9 +91,7 @@ export class PeerNetwork implements Network {
     this.#client = new PeerClient({ tls, security, localAddress, podAddresses, clock, dialTimeoutMs });
     this.metrics = networkMetrics(options.metrics, selfId, (id) => handlers.isRemoved(id));
     for (const peer of options.peers) this.addPeer(peer);
-    this.#ticker = clock.every(LINK_HEARTBEAT_MS / 2, () => {
-      this.#tick();
-    });
+    this.#ticker = clock.every(LINK_HEARTBEAT_MS / 2, () => this.#tick(), ROUGHLY);
     logger.info("started peer network", { "local-member-id": hexId(selfId), "cluster-id": hexId(clusterId) });
   }
 

@@ -3,7 +3,7 @@ import { IdMap } from "../../base/id-map.ts";
 import { keyUnits, RESPONSE_UNITS } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
-import type { Timer } from "../../ports/clock.ts";
+import { ROUGHLY, type Timer } from "../../ports/clock.ts";
 import {
   WatchCreateRequest_FilterType as FilterType,
   type WatchCreateRequest,
@@ -95,12 +95,7 @@ export class WatchStream {
     });
     call.beforeMove?.((reason, isWanted) => this.#prepareMove(reason, isWanted).catch(this.#settleClosed));
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
-    this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => {
-      const stop = node.stats.start(node.stats.watchSending.progressSeconds);
-      // Notifications would pile up for a client that does not read.
-      if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress().catch(this.#settleClosed);
-      stop();
-    });
+    this.#progressTimer = node.clock.every(limits.progressIntervalMs + jitterMs, () => this.#onProgressDue(), ROUGHLY);
   }
 
   /**
@@ -217,6 +212,14 @@ export class WatchStream {
     this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason: faultStatus.damaged[1] });
     // A client behind a load balancer reaches another member only on a new connection.
     if (this.#node.config.redirectsClients && followsRedirects(this.#call)) this.#call.origin?.drain?.();
+  }
+
+  #onProgressDue(): void {
+    const { stats } = this.#node;
+    const stop = stats.start(stats.watchSending.progressSeconds);
+    // Notifications would pile up for a client that does not read.
+    if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress().catch(this.#settleClosed);
+    stop();
   }
 
   #sendProgress(watcher: Watcher): void {

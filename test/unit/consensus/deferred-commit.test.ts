@@ -10,7 +10,7 @@ function separateWrites(appendTimesMs: readonly number[]): number[] {
   let nowMs = 0;
   const wal = { append: async () => void writeTimesMs.push(nowMs) };
   const deferred = new DeferredCommit({ clock, wal, onFailure: () => undefined }, 0);
-  for (let index = 1; nowMs < 100; nowMs++, clock.advance(1)) {
+  for (let index = 1; nowMs < 2000; nowMs++, clock.advance(1)) {
     if (!appendTimesMs.includes(nowMs)) continue;
     deferred.onAppend([{ type: EntryType.Normal, term: 1, index, data: undefined }]);
     deferred.tryDefer(index++ - 1);
@@ -19,10 +19,10 @@ function separateWrites(appendTimesMs: readonly number[]): number[] {
 }
 
 test.each([
-  { appends: [0], writes: [10] },
-  { appends: [0, 7, 14, 21, 28], writes: [38] },
-  { appends: [0, 15], writes: [10, 25] },
-])("a commit index gets its own write only if no entry follows within 10 ms: $appends", ({ appends, writes }) => {
+  { appends: [0], writes: [500] },
+  { appends: [0, 350, 700, 1199], writes: [1699] },
+  { appends: [0, 501], writes: [500, 1001] },
+])("a commit index gets its own write only if no entry follows within 500 ms: $appends", ({ appends, writes }) => {
   expect(separateWrites(appends)).toEqual(writes);
 });
 
@@ -33,12 +33,12 @@ test("a flush writes only a commit index that is waiting, and only once", () => 
   deferred.flush();
   deferred.tryDefer(0);
   deferred.onAppend([{ type: EntryType.Normal, index: 1 }]);
-  clock.advance(100);
+  clock.advance(1000);
   expect(wal.append.mock.calls).toEqual([]);
   deferred.tryDefer(0);
   deferred.onAppend([]);
   deferred.flush();
-  clock.advance(100);
+  clock.advance(1000);
   expect(wal.append.mock.calls).toEqual([[{ entries: [], sync: false }]]);
 });
 

@@ -260,7 +260,7 @@ describe("ReadyLoop", () => {
     runIteration({ messages: [append({ entries: [entry(1), { ...entry(2), type: 1 }, entry(3)], term: 1 })] });
     runIteration({ messages: [1, 2, 3].map((commit) => append({ term: 1, commit })) });
     expect(writes.map((write) => write.append.isDeferred)).toEqual([false, false, false, true]);
-    clock.advance(10);
+    clock.advance(500);
     expect(writes[4]?.append).toEqual({ entries: [], sync: false });
   });
 

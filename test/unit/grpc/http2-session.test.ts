@@ -2,7 +2,7 @@ import { PassThrough } from "node:stream";
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { concatBytes } from "../../../server/base/bytes.ts";
-import { Http2Session, PING_ACK_DELAY_MS, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
+import { Http2Session, type Http2SessionOptions } from "../../../server/grpc/http2-session.ts";
 import { MAX_READ_AHEAD_BYTES, MAX_READ_AHEAD_CHUNKS } from "../../../server/http2/frame-reader.ts";
 import { BANDWIDTH_PING_DATA } from "../../../server/http2/ping-acks.ts";
 import { inputScheduler } from "../../../server/scheduling/connection-schedulers.ts";
@@ -12,6 +12,7 @@ import {
   NEW_CONNECTION_TURNS,
   CONNECTION_INPUT_MS,
 } from "../../../server/scheduling/limits.ts";
+import { BEAT_MS } from "../../../server/timers/beat.ts";
 import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../support/network/http2-connection.ts";
 import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../support/network/http2-frames.ts";
 
@@ -71,7 +72,7 @@ test("a response does not wait for a delayed ping acknowledgment, which follows 
   const { writes, receive, respond } = busySession();
   receive(PING);
   respond();
-  vi.advanceTimersByTime(2 * PING_ACK_DELAY_MS);
+  vi.advanceTimersByTime(2 * BEAT_MS);
   expect(writes).toEqual([RESPONSE_BYTES, PING.length]);
 });
 
@@ -79,7 +80,7 @@ test("a pending request delays a ping acknowledgment only briefly", () => {
   const { writes, receive } = busySession();
   for (const count of [1, 2]) {
     receive(PING);
-    vi.advanceTimersByTime(PING_ACK_DELAY_MS + 1);
+    vi.advanceTimersByTime(BEAT_MS + 2);
     expect(writes).toHaveLength(count);
   }
 });
@@ -88,9 +89,9 @@ test("the delayed acknowledgments of all connections share one timer", () => {
   const sessions = [busySession(), busySession(), busySession()];
   for (const { receive } of sessions) receive(PING);
   expect(vi.getTimerCount()).toBe(1);
-  vi.advanceTimersByTime(PING_ACK_DELAY_MS - sessions.length - 1);
+  vi.advanceTimersByTime(BEAT_MS - sessions.length - 1);
   expect(sessions.flatMap(({ writes }) => writes)).toEqual([]);
-  vi.advanceTimersByTime(2);
+  vi.advanceTimersByTime(3);
   expect(sessions.flatMap(({ writes }) => writes)).toHaveLength(3);
 });
 

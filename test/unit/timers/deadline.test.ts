@@ -7,7 +7,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test.each([1, 49, 50, 51, 5000, 2 ** 32])("a deadline of %d ms expires after exactly that time", (delayMs) => {
+test.each([1, 149, 150, 152, 5000, 2 ** 32])("a deadline of %d ms expires after exactly that time", (delayMs) => {
   // An earlier deadline has started the shared timer.
   new Deadline(1000, () => undefined).cancel();
   vi.advanceTimersByTime(1);
@@ -19,9 +19,9 @@ test.each([1, 49, 50, 51, 5000, 2 ** 32])("a deadline of %d ms expires after exa
   expect(run).toHaveBeenCalledOnce();
 });
 
-test.each([0, 49, 51])("a deadline that is canceled after %d ms never expires", (elapsedMs) => {
+test.each([0, 99, 102])("a deadline that is canceled after %d ms never expires", (elapsedMs) => {
   const run = vi.fn<() => void>();
-  const deadline = new Deadline(100, run);
+  const deadline = new Deadline(200, run);
   vi.advanceTimersByTime(elapsedMs);
   deadline.cancel();
   vi.advanceTimersByTime(1000);
@@ -32,6 +32,6 @@ test("deadlines that are canceled soon share one timer", () => {
   const deadlines = Array.from({ length: 100 }, (_, index) => new Deadline(1000 + index, () => undefined));
   expect(vi.getTimerCount()).toBe(1);
   for (const deadline of deadlines) deadline.cancel();
-  vi.advanceTimersByTime(50);
+  vi.advanceTimersByTime(101);
   expect(vi.getTimerCount()).toBe(0);
 });
