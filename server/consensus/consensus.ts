@@ -234,6 +234,10 @@ export class Consensus implements Log {
     return this.#compactor.compact(stored);
   }
 
+  trim(stored: StoredPosition, keptBytes: number): Promise<void> {
+    return this.#compactor.trim(stored, keptBytes);
+  }
+
   async read(after: Index, maxBytes: number): Promise<readonly Entry[]> {
     await this.syncCommitted();
     return entriesAfter(this.#log, after, maxBytes);

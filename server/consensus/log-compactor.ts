@@ -9,7 +9,7 @@ import type { LogRetention } from "./log-retention.ts";
 export interface LogCompactorOptions {
   readonly wal: Pick<Wal, "append" | "releaseBelow">;
   readonly log: MemoryStorage;
-  readonly retention: Pick<LogRetention, "findFirstNeeded">;
+  readonly retention: Pick<LogRetention, "findFirstNeeded" | "sharedIndex">;
   readonly clock: Clock;
   readonly logger: Logger;
   /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */
@@ -31,32 +31,48 @@ export class LogCompactor {
   }
 
   /** Compacts the log up to a position. Call it only after the store has synced that position. */
-  async compact({ index, confState }: StoredPosition): Promise<void> {
-    const { wal, log, retention, clock, logger, onMarkerWritten } = this.#options;
-    if (!log.createSnapshot(index, confState, undefined)) return;
-    const { metadata } = log.snapshot();
-    const startMs = clock.monotonicMs();
-    await wal.append({ entries: [], snapshot: metadata, sync: true });
-    onMarkerWritten?.(clock.monotonicMs() - startMs);
-    await wal.releaseBelow(index, retention.findFirstNeeded());
+  async compact(stored: StoredPosition): Promise<void> {
+    const { log, logger, catchUpEntries, catchUpBytes } = this.#options;
+    const { index } = stored;
+    if (!(await this.#saveSnapshot(stored))) return;
     logger.info("saved snapshot", { "snapshot-index": index });
-    const compactIndex = this.#lastCompactableIndex(index);
+    const compactIndex = this.#lastCompactableIndex(index, catchUpEntries, catchUpBytes);
     if (compactIndex <= log.firstIndex() - 1) return;
     log.compact(compactIndex);
     logger.info("compacted Raft logs", { "compact-index": compactIndex });
   }
 
   /**
-   * Returns the highest index up to `index` that can be compacted without removing the entries that are kept for slow
-   * followers.
+   * Like `compact`, but removes only entries that every member has applied, and keeps the last `keptBytes` of those. It
+   * does nothing while a member is away, so that member catches up as if the log were never trimmed.
    */
-  #lastCompactableIndex(index: Index): Index {
-    const { log, catchUpEntries, catchUpBytes } = this.#options;
-    const from = Math.max(index - catchUpEntries + 1, log.firstIndex());
+  async trim(stored: StoredPosition, keptBytes: number): Promise<void> {
+    const { log, retention } = this.#options;
+    const sharedIndex = Math.min(stored.index, log.lastIndex(), retention.sharedIndex);
+    const trimIndex = this.#lastCompactableIndex(sharedIndex, Infinity, keptBytes);
+    if (trimIndex >= log.firstIndex() && (await this.#saveSnapshot(stored))) log.compact(trimIndex);
+  }
+
+  /** Returns false if the log already has a snapshot that is as recent. */
+  async #saveSnapshot({ index, confState }: StoredPosition): Promise<boolean> {
+    const { wal, log, retention, clock, onMarkerWritten } = this.#options;
+    if (!log.createSnapshot(index, confState, undefined)) return false;
+    const { metadata } = log.snapshot();
+    const startMs = clock.monotonicMs();
+    await wal.append({ entries: [], snapshot: metadata, sync: true });
+    onMarkerWritten?.(clock.monotonicMs() - startMs);
+    await wal.releaseBelow(index, retention.findFirstNeeded());
+    return true;
+  }
+
+  /** Returns the index after which the log has as many entries up to `index` as both limits allow. */
+  #lastCompactableIndex(index: Index, keptEntries: number, keptBytes: number): Index {
+    const { log } = this.#options;
+    const from = Math.max(index - keptEntries + 1, log.firstIndex());
     let bytes = 0;
     for (let entryIndex = index; entryIndex >= from; entryIndex--) {
       bytes += log.dataBytes(entryIndex);
-      if (bytes > catchUpBytes) return entryIndex;
+      if (bytes > keptBytes) return entryIndex;
     }
     return from - 1;
   }

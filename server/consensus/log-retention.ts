@@ -87,6 +87,11 @@ export class LogRetention {
     return (this.#options.backlog.firstIndex ?? this.#options.log.firstIndex()) - 1;
   }
 
+  /** The last entry that every other member is known to have. Infinity if there is no other member. */
+  get sharedIndex(): Index {
+    return Math.min(...this.#options.peers().map(({ index }) => index));
+  }
+
   /** Checks whether a follower reads from the backlog or has just got a snapshot. `next` is the entry that it needs. */
   isCatchingUp(id: NodeId, next: Index): boolean {
     return next < this.#options.log.firstIndex() || this.#holds.get(id)?.isOwn === true;

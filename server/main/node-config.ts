@@ -1,7 +1,7 @@
 import type { Config } from "../config/config.ts";
 import { MIN_RECORDS_TO_SAVE_INDEX } from "../data-dir/store/saved-index.ts";
 import { hasMemoryLimit } from "../host/machine-memory.ts";
-import { memoryLimits, storeLimits } from "../memory/limits.ts";
+import { LOG_TRIM_BYTES, memoryLimits, storeLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
 import { budgetedMemoryBytes } from "./budgeted-memory.ts";
@@ -42,6 +42,7 @@ export function nodeConfig(config: Config): NodeConfig {
     snapshotCount: config.snapshotCount,
     snapshotCatchUpEntries: config.snapshotCatchupEntries,
     logBytes,
+    logTrimBytes: LOG_TRIM_BYTES,
     quotaBytes: config.quotaBackendBytes,
     maxRequestBytes: config.maxRequestBytes,
     maxLearners: config.maxLearners,

@@ -97,6 +97,9 @@ export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): Store
   };
 }
 
+/** A member keeps this much of the log that every member has, to compare it with that of a member on an older copy. */
+export const LOG_TRIM_BYTES = MIB;
+
 /**
  * The fraction of `dataMemoryBytes` that the key index may use before the member raises NOSPACE. Deletions need the
  * rest, because they make the index grow until the next compaction. A follower also holds two indexes while it installs

@@ -71,6 +71,8 @@ export interface NodeConfig {
    * those of `snapshotCatchUpEntries`.
    */
   readonly logBytes: number;
+  /** How much of the log that every member has stays in memory. The member trims the rest in steps of this size. */
+  readonly logTrimBytes: number;
   /** The storage quota. 0 selects etcd's default of 2 GiB. A negative value disables the quota. */
   readonly quotaBytes: number;
   readonly maxRequestBytes: number;

@@ -96,7 +96,9 @@ export function makeStateComponents(
     localSnapshotter: new LocalSnapshotter({
       applied,
       flush: () => flusher.flush(),
+      flushed: () => flusher.flushedPosition,
       log,
+      clock,
       onFailure,
       snapshotIndex: recovered.log.snapshot?.index ?? 0,
       ...config,

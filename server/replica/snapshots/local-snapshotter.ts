@@ -1,31 +1,42 @@
 import type { Index } from "../../base/ids.ts";
 import type { AppliedIndex } from "../applied-index.ts";
+import type { AppliedPosition } from "../../backend/write-buffer.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Log } from "../../ports/log.ts";
-import type { ConfState, Entry } from "../../proto/raft-message.ts";
+import type { Entry } from "../../proto/raft-message.ts";
+import { payloadSize } from "../../raft/limit-entries.ts";
 
 /**
  * The limit on the size of the log since the last snapshot. A restart reads that part of the log and keeps it in
  * memory.
  */
 const MAX_BYTES_SINCE_SNAPSHOT = 32 * 1024 * 1024;
+/** A trim syncs the WAL, so a busy member limits their rate. */
+const MIN_TRIM_INTERVAL_MS = 1000;
 
 export interface LocalSnapshotterOptions {
   readonly applied: AppliedIndex;
   /** Flushes the applied entries to the store, and resolves with the position that the store has reached. */
-  readonly flush: () => Promise<{ readonly index: Index; readonly confState: ConfState | undefined }>;
-  readonly log: () => Pick<Log, "compact">;
+  readonly flush: () => Promise<AppliedPosition>;
+  /** Returns the position of the last flush, if there was one. */
+  readonly flushed: () => AppliedPosition | undefined;
+  readonly log: () => Pick<Log, "compact" | "trim">;
+  readonly clock: Pick<Clock, "monotonicMs">;
   /** The index at which the log begins. */
   readonly snapshotIndex: Index;
   /** The number of applied entries between two snapshots. */
   readonly snapshotCount: number;
   /** The limit on the total size of the entries between two snapshots. */
   readonly logBytes: number;
+  /** The size of the entries between two trims, and of those that a trim keeps. */
+  readonly logTrimBytes: number;
   readonly onFailure: (error: unknown) => void;
 }
 
 /**
  * Triggers compaction of the Raft log. After a set number of applied entries or bytes, it takes a local snapshot. That
- * means flushing the store, and then notifying the log of the index up to which entries may be dropped.
+ * means flushing the store, and then notifying the log of the index up to which entries may be dropped. Between
+ * two snapshots, it trims the log of the entries that every member has.
  */
 export class LocalSnapshotter {
   readonly #options: LocalSnapshotterOptions;
@@ -33,6 +44,8 @@ export class LocalSnapshotter {
   #isRunning = false;
   #isForced = false;
   #bytesSinceSnapshot = 0;
+  #bytesSinceTrim = 0;
+  #lastTrimMs = -Infinity;
 
   constructor(options: LocalSnapshotterOptions) {
     this.#options = options;
@@ -41,26 +54,20 @@ export class LocalSnapshotter {
 
   /** Counts the bytes of entries that are about to be applied. */
   onCommitted(entries: readonly Entry[]): void {
-    for (const { data } of entries) this.#bytesSinceSnapshot += data?.length ?? 0;
+    const bytes = payloadSize(entries);
+    this.#bytesSinceSnapshot += bytes;
+    this.#bytesSinceTrim += bytes;
     if (this.#bytesSinceSnapshot >= Math.min(this.#options.logBytes, MAX_BYTES_SINCE_SNAPSHOT)) this.force();
   }
 
-  /** Takes a snapshot if one is due. Call it after applying entries. */
+  /** Takes a snapshot or trims the log, if that is due. Call it after applying entries. */
   onApplied(): void {
-    const { applied, snapshotCount, onFailure } = this.#options;
+    const { applied, snapshotCount, logTrimBytes, clock } = this.#options;
     const newEntries = applied.value - this.#lastIndex;
-    if (this.#isRunning || newEntries === 0 || (newEntries < snapshotCount && !this.#isForced)) return;
-    this.#isRunning = true;
-    this.#isForced = false;
-    this.#bytesSinceSnapshot = 0;
-    this.#takeSnapshot().then(
-      () => {
-        this.#isRunning = false;
-      },
-      (error: unknown) => {
-        onFailure(error);
-      },
-    );
+    if (this.#isRunning || newEntries === 0) return;
+    if (newEntries >= snapshotCount || this.#isForced) this.#run(() => this.#takeSnapshot());
+    else if (this.#bytesSinceTrim >= logTrimBytes && clock.monotonicMs() >= this.#lastTrimMs + MIN_TRIM_INTERVAL_MS)
+      this.#run(() => this.#trim());
   }
 
   /** Forces a snapshot after the current batch, regardless of the number of entries. */
@@ -73,8 +80,23 @@ export class LocalSnapshotter {
     this.#lastIndex = index;
   }
 
+  #run(task: () => Promise<void>): void {
+    this.#isRunning = true;
+    task().then(() => (this.#isRunning = false), this.#options.onFailure);
+  }
+
+  async #trim(): Promise<void> {
+    const { flushed, log, clock, logTrimBytes } = this.#options;
+    this.#bytesSinceTrim = 0;
+    this.#lastTrimMs = clock.monotonicMs();
+    const position = flushed();
+    if (position?.confState) await log().trim({ index: position.index, confState: position.confState }, logTrimBytes);
+  }
+
   async #takeSnapshot(): Promise<void> {
     const { flush, log } = this.#options;
+    this.#isForced = false;
+    this.#bytesSinceSnapshot = 0;
     const { index, confState } = await flush();
     if (confState === undefined) return;
     this.#lastIndex = Math.max(this.#lastIndex, index);

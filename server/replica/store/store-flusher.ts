@@ -1,7 +1,7 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import { ROUGHLY, type Clock, type Timer } from "../../ports/clock.ts";
 import { nextIteration } from "../../ports/pause.ts";
 import type { RecordTotals } from "../../snapshot/reserved-layout.ts";
 import { NodeStats } from "../node-stats.ts";
@@ -30,6 +30,7 @@ export class StoreFlusher {
   #running: Promise<unknown> | undefined;
   #isStopped = false;
   #flushedRevision: Revision;
+  #flushedPosition: AppliedPosition | undefined;
   #flushedTotals: RecordTotals = { rows: 0, bytes: 0 };
 
   constructor(
@@ -56,15 +57,22 @@ export class StoreFlusher {
       if (!this.#running) this.#flushInBackground();
       return;
     }
-    this.#timer ??= this.#clock.after(this.#limits.intervalMs, () => {
-      this.#timer = undefined;
-      if (!this.#running) this.#flushInBackground();
-    });
+    this.#timer ??= this.#clock.after(this.#limits.intervalMs, this.#onTimer, ROUGHLY);
   }
+
+  readonly #onTimer = (): void => {
+    this.#timer = undefined;
+    if (!this.#running) this.#flushInBackground();
+  };
 
   /** The newest revision in the store. The store holds exactly the revisions up to this one. */
   get flushedRevision(): Revision {
     return this.#flushedRevision;
+  }
+
+  /** The position that the last flush has reached. Undefined before the first. */
+  get flushedPosition(): AppliedPosition | undefined {
+    return this.#flushedPosition;
   }
 
   /** The number and total size of the records and leases that the store held after the last flush. */
@@ -169,6 +177,7 @@ export class StoreFlusher {
     machine.buffer.onFlushed();
     stop();
     this.#flushedRevision = revision;
+    this.#flushedPosition = position;
     this.#flushedTotals = { rows, bytes };
     return position;
   }

@@ -42,6 +42,7 @@ export interface Circumstances {
   readonly snapshotBytes: number;
   /** The minimum number of records at which a member saves its key index to the store. */
   readonly savedIndexRecords: number;
+  readonly logTrimBytes: number;
 }
 
 /**
@@ -74,5 +75,6 @@ export function randomCircumstances(random: Random): Circumstances {
     savedIndexRecords: pick([5, 50, 500]),
     earlyCommitPercent: pick([100, 100, 60]),
     snapshotBytes: pick([0, 1e9]),
+    logTrimBytes: pick([Infinity, 1, 300]),
   };
 }

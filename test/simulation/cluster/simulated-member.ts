@@ -299,6 +299,7 @@ export class SimulatedMember {
       tickMs: TICK_MS,
       electionTicks: ELECTION_TICKS,
       logBytes: Infinity,
+      logTrimBytes: circumstances.logTrimBytes,
       quotaBytes: -1,
       maxRequestBytes: 100_000,
       maxLearners: 1,

@@ -269,6 +269,18 @@ describe("the log", () => {
     await member.log.compact({ index: BASE + 2, confState: member.confState });
     expect(await member.log.read(0, 0)).toEqual([entryAt(BASE + 3)]);
   });
+
+  test.each([
+    [BASE + 2, BASE + 3],
+    [BASE, BASE + 1],
+  ])("is trimmed only as far as the peers have reported: %i", async (reported, first) => {
+    const member = new ScriptedMember();
+    member.network.reportedIndex = () => reported;
+    const entries = threeEntries.entries.map((entry) => ({ ...entry, data: Uint8Array.of(1) }));
+    await member.receive("App", { ...threeEntries, entries });
+    await member.log.trim({ index: BASE + 2, confState: member.confState }, 0);
+    expect((await member.log.read(0, 0))[0].index).toBe(first);
+  });
 });
 
 describe("a member that stops", () => {

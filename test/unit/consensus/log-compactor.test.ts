@@ -11,9 +11,11 @@ function setUp(catchUpEntries = 0, catchUpBytes = Infinity) {
   const data = new Uint8Array(100);
   log.append(Array.from({ length: 10 }, (_, at) => ({ type: EntryType.Normal, term: 1, index: at + 1, data })));
   const wal = { append: vi.fn(), releaseBelow: vi.fn() };
-  const options = { log, wal, retention: { findFirstNeeded: () => 3 }, clock: new ManualClock(), logger: silentLogger };
+  const retention = { findFirstNeeded: () => 3, sharedIndex: Infinity };
+  const options = { log, wal, retention, clock: new ManualClock(), logger: silentLogger };
   const compactor = new LogCompactor({ ...options, catchUpEntries, catchUpBytes });
-  return { log, wal, compact: (index) => compactor.compact({ index, confState: {} }) };
+  const trim = (index, keptBytes) => compactor.trim({ index, confState: {} }, keptBytes);
+  return { log, wal, retention, trim, compact: (index) => compactor.compact({ index, confState: {} }) };
 }
 
 test.each([
@@ -56,4 +58,28 @@ test("a position that is no later than the last snapshot writes no marker", asyn
   const { wal, compact } = setUp();
   for (const index of [8, 8, 7, 9]) await compact(index);
   expect(wal.append.mock.calls.flat()).toMatchObject([8, 9].map((index) => ({ snapshot: { index }, sync: true })));
+});
+
+test.each([
+  { shared: Infinity, kept: 200, first: 7, markers: [8] },
+  { shared: 5, kept: 200, first: 4, markers: [8] },
+  { shared: 5, kept: 499, first: 2, markers: [8] },
+  { shared: 5, kept: 500, first: 1, markers: [] },
+  { shared: 0, kept: 0, first: 1, markers: [] },
+])(
+  "if every member has $shared entries, a trim at 8 that keeps $kept bytes keeps the log from $first on",
+  async ({ shared, kept, first, markers }) => {
+    const { log, wal, retention, trim } = setUp(100);
+    retention.sharedIndex = shared;
+    await trim(8, kept);
+    expect([log.firstIndex(), wal.append.mock.calls.map(([{ snapshot }]) => snapshot.index)]).toEqual([first, markers]);
+  },
+);
+
+test("a trim removes no entry before its marker is synced, because older entries are read back from the WAL", async () => {
+  const { log, wal, trim } = setUp();
+  wal.append.mockReturnValue(new Promise(() => {}));
+  void trim(8, 0);
+  await new Promise(setImmediate);
+  expect(log.firstIndex()).toBe(1);
 });

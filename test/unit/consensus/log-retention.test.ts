@@ -136,6 +136,14 @@ test("the entries of an absent member stay readable after a restart, and are del
   expect([await member.after(0), member.storage.firstIndex()]).toEqual([0, 61]);
 });
 
+test.each([
+  [[], Infinity],
+  [[42, 15], 15],
+  [[42, 0], 0],
+])("members at %j share the log up to %d", async (indexes, shared) => {
+  expect((await Member.with(...indexes)).retention.sharedIndex).toBe(shared);
+});
+
 test("two followers at different places read at the same time", async () => {
   const member = await Member.with(15, 42);
   await member.writeUpTo(60);

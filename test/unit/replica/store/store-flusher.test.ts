@@ -36,6 +36,15 @@ describe("the store flusher", () => {
     flusher = new StoreFlusher(replica, clock, (error) => failures.push(error));
   });
 
+  test("knows the position that the store has reached, and not that of a flush in progress", async () => {
+    testMachine.put("a", "1");
+    const flushing = flusher.flush();
+    expect(flusher.flushedPosition).toBeUndefined();
+    const position = await flushing;
+    testMachine.put("a", "2");
+    expect(flusher.flushedPosition).toBe(position);
+  });
+
   test("knows the store's revision before its first flush, also after a snapshot has replaced the store", async () => {
     const [loaded, installed] = [new TestMachine(), new TestMachine()];
     loaded.put("a", "1");
