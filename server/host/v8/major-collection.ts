@@ -31,7 +31,7 @@ export function collectDropped(bytes: number): void {
  * Starts an incremental major collection. `gc` would block the event loop for the whole collection, so this function
  * allocates a buffer that passes V8's trigger instead. The buffer's pages are never touched, so they take no memory.
  */
-function startCollection(): void {
+export function startCollection(): void {
   setBufferTrigger(true);
   Buffer.allocUnsafeSlow(TRIGGER_BYTES + 1024 * 1024);
 }

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs";
 import { after } from "../../timers/after.ts";
+import { anonymousBytes } from "./anonymous-memory.ts";
 
 const MIB = 1024 * 1024;
 /**
@@ -10,8 +10,11 @@ const MIB = 1024 * 1024;
 const HEADROOM_SHARE = 1 / 10;
 const MIN_HEADROOM_BYTES = 56 * MIB;
 const POLL_MS = 20;
-/** The poll interval while memory use is more than `MIN_HEADROOM_BYTES` below the collection threshold. */
-const SLOW_POLL_MS = 200;
+/**
+ * The poll interval while memory use is more than `MIN_HEADROOM_BYTES` below the collection threshold. The timer is
+ * rough, so the poll runs on every second beat.
+ */
+const SLOW_POLL_MS = 120;
 /** If a collection frees too little, the next one runs when this fraction of the remaining memory has been used. */
 const STEP_SHARE = 1 / 4;
 
@@ -54,20 +57,7 @@ export function collectNearLimit(limitBytes: number, gc: NodeJS.GCFunction): voi
     if (usedBytes === undefined) return;
     // Only this flavor returns the heap's empty pages to the kernel at once.
     if (pressure.isDue(usedBytes)) gc({ type: "major", execution: "sync", flavor: "last-resort" });
-    after(pressure.pollMs(usedBytes), poll, { keepsAlive: false });
+    after(pressure.pollMs(usedBytes), poll, { keepsAlive: false, isRough: true });
   };
   poll();
-}
-
-/**
- * Returns the resident memory that the kernel cannot reclaim. This excludes mapped files, such as LevelDB's tables.
- * Returns undefined if the system has no /proc.
- */
-function anonymousBytes(): number | undefined {
-  try {
-    return Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0) * 1024;
-  } catch (error) {
-    // A process that has run out of file descriptors tries again at the next poll.
-    return (error as NodeJS.ErrnoException).code === "ENOENT" ? undefined : 0;
-  }
 }

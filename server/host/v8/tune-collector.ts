@@ -7,6 +7,7 @@ import { hasMemoryLimit, machineMemoryBytes } from "../machine-memory.ts";
 import { setBufferTrigger } from "./major-collection.ts";
 import { gcKind } from "./major-marking.ts";
 import { collectNearLimit } from "./memory-pressure.ts";
+import { processMemoryRelease } from "./memory-release.ts";
 import { makeGlobalsPlain } from "./plain-globals.ts";
 
 /**
@@ -97,11 +98,13 @@ export class StreamingDetector {
   }
 }
 
-/** Keeps adjusting V8's `--heap-growing-percent` to the size of the buffers and to the load. */
+/** Keeps adjusting V8's `--heap-growing-percent` to the size of the buffers and to the load, and releases memory. */
 function startAdjustingHeapGrowth(): void {
   const busyBytes = Math.min(machineMemoryBytes() * BUSY_MEMORY_SHARE, MAX_BUSY_BYTES);
   let [currentPercent, lastMajorMs, busyUntilMs] = [0, -Infinity, 0];
   const streaming = new StreamingDetector();
+  const release = processMemoryRelease();
+  let lastLoopTimes = performance.eventLoopUtilization();
   const adjust = (): void => {
     const { used_heap_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
     const percent = growingPercent(heapBytes, bufferBytes, performance.now() < busyUntilMs ? busyBytes : 0);
@@ -115,12 +118,16 @@ function startAdjustingHeapGrowth(): void {
       if (entry.startTime - lastMajorMs < BUSY_GAP_MS) busyUntilMs = entry.startTime + BUSY_DURATION_MS;
       streaming.onCollection(entry.startTime, entry.startTime - lastMajorMs);
       lastMajorMs = entry.startTime;
+      release.onCollected();
       adjust();
     }
   }).observe({ entryTypes: ["gc"] });
   const poll = (): void => {
     adjust();
-    after(POLL_INTERVAL_MS, poll, { keepsAlive: false });
+    const loopTimes = performance.eventLoopUtilization();
+    release.poll(performance.now(), performance.eventLoopUtilization(loopTimes, lastLoopTimes).utilization);
+    lastLoopTimes = loopTimes;
+    after(POLL_INTERVAL_MS, poll, { isRough: true });
   };
   poll();
 }

@@ -1,0 +1,14 @@
+import { readFileSync } from "node:fs";
+
+/**
+ * Returns the resident memory that the kernel cannot reclaim. This excludes mapped files, such as LevelDB's tables.
+ * Returns undefined if the system has no /proc.
+ */
+export function anonymousBytes(): number | undefined {
+  try {
+    return Number(/^RssAnon:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "latin1"))?.[1] ?? 0) * 1024;
+  } catch (error) {
+    // A process that has run out of file descriptors tries again at the next poll.
+    return (error as NodeJS.ErrnoException).code === "ENOENT" ? undefined : 0;
+  }
+}
