@@ -8,7 +8,6 @@ import {
   openSync,
   readFileSync,
   rmSync,
-  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,8 +22,10 @@ const TEST_TIMEOUT = "20m";
 
 /**
  * The tests would use any etcd on 127.0.0.1:2379, so each gets an empty network. The API server takes its address from
- * the default route, which leads to a bridge without ports. A read-only overlay adds the folder `$1` to the sources
- * in Go's module cache, which are `$0`. The PID namespace ends the server of a test that crashed.
+ * the default route, which leads to a bridge without ports. The PID namespace ends the server of a test that crashed.
+ *
+ * Some tests write certificates among the sources, which are in Go's module cache, so an overlay covers them. It also
+ * adds the API's test data, which the published module lacks and `TestEtcdStoragePath` reads.
  */
 const ISOLATION = [
   "ip link set lo up",
@@ -32,9 +33,14 @@ const ISOLATION = [
   "ip address add 192.0.2.1/24 dev nowhere",
   "ip link set nowhere up",
   "ip route add default via 192.0.2.2",
-  'mount -t overlay -o "lowerdir=$1:$0" overlay "$0"',
-  'cd "$0/$2"',
-  "shift 2",
+  "source=$1 api=$2 package=$3 overlay=$TMPDIR/overlay",
+  "shift 3",
+  'mkdir "$overlay"',
+  'mount -t tmpfs tmpfs "$overlay"',
+  'mkdir -p "$overlay/work" "$overlay/upper/staging/src/k8s.io"',
+  'ln -s "$api" "$overlay/upper/staging/src/k8s.io/api"',
+  'mount -t overlay -o "lowerdir=$source,upperdir=$overlay/upper,workdir=$overlay/work" overlay "$source"',
+  'cd "$source/$package"',
   '"$@"',
 ].join("\n");
 const UNSHARE_FLAGS = ["--net", "--pid", "--mount-proc", "--fork", "--kill-child"] as const;
@@ -64,13 +70,6 @@ export class TestPackage {
     return this.#execute(flags, server, logFile);
   }
 
-  /** The published module lacks its `staging` folder, in which `TestEtcdStoragePath` reads the API's test data. */
-  #linkStaging(folder: string): string {
-    mkdirSync(join(folder, "staging/src/k8s.io"), { recursive: true });
-    symlinkSync(this.#apiSource, join(folder, "staging/src/k8s.io/api"));
-    return folder;
-  }
-
   async #execute(flags: readonly string[], server: ServerBinary, logFile: string): Promise<TestRun> {
     const folder = mkdtempSync(join(tmpdir(), "kvorum-k8s-"));
     mkdirSync(dirname(logFile), { recursive: true });
@@ -78,8 +77,17 @@ export class TestPackage {
     try {
       const report = writeEtcdCommand(folder, server);
       const { KUBE_INTEGRATION_ETCD_URL: _url, PATH: path = "", ...env } = process.env;
-      const additions = this.#linkStaging(join(folder, "additions"));
-      const command = ["sh", "-ec", ISOLATION, this.#source, additions, this.#path, this.#program, ...flags];
+      const command = [
+        "sh",
+        "-ec",
+        ISOLATION,
+        "sh",
+        this.#source,
+        this.#apiSource,
+        this.#path,
+        this.#program,
+        ...flags,
+      ];
       const child = spawn("unshare", [...UNSHARE_FLAGS, ...command], {
         stdio: ["ignore", log, log],
         env: { ...env, PATH: `${folder}${delimiter}${path}`, TMPDIR: folder },
