@@ -278,6 +278,7 @@ export class Consensus implements Log {
     // delayed would wait for the next iteration too.
     if (this.#leadership.isLeader) this.#loop.runNow();
     else this.#loop.schedule();
+    this.#options.client.onTick();
   };
 
   /**

@@ -4,8 +4,11 @@ import type { Output } from "./output.ts";
 
 /** The payload of the pings with which grpc-go measures the bandwidth. It sets no timeout for their ACKs. */
 export const BANDWIDTH_PING_DATA = Uint8Array.of(2, 4, 16, 16, 9, 14, 7, 7);
-/** How many seconds the ACK of such a ping may wait for other output. A lease of 10 s is renewed every 3 to 4 s. */
-export const MAX_HELD_ACK_TICKS = 5;
+/**
+ * How many seconds the ACK of such a ping may wait for other output. A lease of 10 s is renewed every 3 to 4 s, and with
+ * kubeadm's flags an idle watch gets a progress notification every 5 to 6 s.
+ */
+export const MAX_HELD_ACK_TICKS = 8;
 
 /**
  * Acknowledges a connection's pings, with as few writes as possible. grpc-go measures the bandwidth with a ping whenever

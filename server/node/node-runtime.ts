@@ -3,7 +3,6 @@ import type { Caller } from "../auth/caller.ts";
 import type { ConfOutcome } from "../apply/outcome.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import type { Member } from "../cluster/member.ts";
-import type { Timer } from "../ports/clock.ts";
 import type { Log, LogClient } from "../ports/log.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
@@ -65,7 +64,6 @@ export class NodeRuntime {
   readonly #leaderTransfer: LeaderTransfer;
   readonly #snapshotTransfer: SnapshotTransfer;
   readonly #autoCompactor: AutoCompactor | undefined;
-  readonly #ticker: Timer;
   readonly #publisher: MemberPublisher;
   #isStopping = false;
 
@@ -122,7 +120,6 @@ export class NodeRuntime {
     const members = (): readonly Member[] => replica.machine.membership.members;
     this.#leaderTransfer = new LeaderTransfer({ ...shared, members, log: this.#log, electionTimeoutMs });
     this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
-    this.#ticker = clock.every(config.tickMs, () => this.#tick());
     this.#state.compactor.start();
     this.#publisher = new MemberPublisher({
       ...shared,
@@ -280,6 +277,7 @@ export class NodeRuntime {
       onReadState: (context, index) => {
         readBarrier.onReadState(context, index);
       },
+      onTick: () => this.#tick(),
       onImpairment: (cause, lastedMs, movesStreams) => {
         this.#impairment.update(cause, lastedMs, movesStreams);
         this.#redirectIfImpaired();
@@ -408,7 +406,6 @@ export class NodeRuntime {
 
   async #stop(): Promise<void> {
     this.#isStopping = true;
-    this.#ticker.cancel();
     this.#leadership.confirmation.stop();
     this.#publisher.stop();
     this.#versionMonitor.stop();

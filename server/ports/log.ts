@@ -183,6 +183,8 @@ export interface LogClient extends StandbyClient {
   onCommitted(batch: ApplyBatch): void;
   /** Delivers the result of `readIndex`. `index` covers every entry that was committed when the request was made. */
   onReadState(context: Uint8Array, index: Index): void;
+  /** Called on every tick of Raft. */
+  onTick(): void;
   /** Called when this member's impairment changes. `lastedMs` is the time since the fault began. */
   onImpairment(cause: ImpairmentCause | undefined, lastedMs: number, movesStreams: boolean): void;
   /**

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from "node:async_hooks";
+import { AsyncResource } from "node:async_hooks";
 
 /**
  * Runs rough timers together, on a beat. Most of an idle member's CPU time goes into waking up with cold caches, so the
@@ -25,8 +25,9 @@ let ownTimer: NodeJS.Timeout | undefined;
 /** Runs a function on the first beat from a time of `performance.now` on. Returns a function that cancels it. */
 export function onBeatFrom(dueMs: number, run: () => void): () => void {
   let isCancelled = false;
-  const inContext = AsyncLocalStorage.snapshot();
-  const entry = { dueMs, dispatch: () => void inContext(setImmediate, () => isCancelled || run()) };
+  const context = new AsyncResource("RoughTimer");
+  const dispatch = (): void => void context.runInAsyncScope(() => setImmediate(() => isCancelled || run()));
+  const entry = { dueMs, dispatch };
   const slot = Math.floor(dueMs / BEAT_MS);
   firstSlot = Math.min(slots.size > 0 ? firstSlot : Math.floor(performance.now() / BEAT_MS), slot);
   const entries = slots.get(slot) ?? new Set();

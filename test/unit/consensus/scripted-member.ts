@@ -60,7 +60,7 @@ export class ScriptedMember {
   };
   readonly client = {
     ...spies("onReadState", "onImpairment", "keepSnapshot", "dropSnapshot", "installSnapshot", "offerSnapshot"),
-    ...spies("onRemoved", "onRemovalDisputed", "onOriginMismatch", "onSuperseded"),
+    ...spies("onTick", "onRemoved", "onRemovalDisputed", "onOriginMismatch", "onSuperseded"),
     blockedAt: () => undefined,
     receiveSnapshot: vi.fn(async () => "store"),
     proposals: { hasQueued: false },
