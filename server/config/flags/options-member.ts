@@ -41,7 +41,9 @@ export const MEMBER_OPTIONS = [
     kind: "uint",
     default: "5000",
     status: "works",
-    help: "Number of entries that are kept after a snapshot, so that a slow follower can catch up from the log.",
+    help:
+      "Number of entries that are kept after a snapshot, so that a slow follower can catch up from the log. Entries " +
+      "that every member has applied are dropped sooner.",
   },
   {
     name: "heartbeat-interval",
