@@ -95,6 +95,19 @@ function isDifferentStart(a: TermStart, b: TermStart | undefined): boolean {
   return a.index !== b.index || (a.fingerprint !== 0 && b.fingerprint !== 0 && a.fingerprint !== b.fingerprint);
 }
 
+/**
+ * Checks whether two logs began the same term with different requests. Raft takes entries with the same index and term
+ * as equal, so it would join such logs without noticing. A term that begins one entry apart proves nothing, because a
+ * snapshot from etcd can hide a first entry.
+ */
+export function hasRivalTerm(own: readonly TermStart[], other: readonly TermStart[]): boolean {
+  return other.some(({ index, term, fingerprint }) => {
+    const start = own.findLast((candidate) => candidate.term === term);
+    if (!start || start.fingerprint === 0 || fingerprint === 0) return false;
+    return start.fingerprint !== fingerprint && Math.abs(start.index - index) !== 1;
+  });
+}
+
 /** Encodes a history as JSON, in which each entry is a list of its index, its term and its fingerprint. */
 export function formatTermHistory({ base, starts, lastIndex }: TermHistory): string {
   const lists = starts.map(({ index, term, fingerprint }) => [index, term, fingerprint]);

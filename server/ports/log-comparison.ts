@@ -1,5 +1,5 @@
 import type { Index, NodeId, Term } from "../base/ids.ts";
-import type { TermHistory } from "../base/term-history.ts";
+import type { TermHistory, TermStart } from "../base/term-history.ts";
 
 /** A description of a member's whole log, including the part that is compacted. */
 export interface LogHistory {
@@ -21,6 +21,8 @@ export interface LogEnd {
   readonly appliedTerm: Term;
   /** The voters as of the applied entry. Empty if the member did not report them or has applied nothing. */
   readonly voters: readonly NodeId[];
+  /** How the latest applied terms began. Unlike an entry, this outlasts a compaction. Older releases report none. */
+  readonly termStarts: readonly TermStart[];
 }
 
 /**
@@ -39,7 +41,7 @@ export interface LogComparison {
   onRecordedIndex(peer: NodeId, applied: Index, isPeerStandby: boolean): void;
   /**
    * Checks whether this member's log conflicts with a peer's. The logs conflict if they hold different requests at the
-   * same index and term, or have committed different entries at the same index.
+   * same index and term, have committed different entries at the same index, or began a term differently.
    */
   contradicts(end: LogEnd): boolean;
   /**

@@ -1,7 +1,8 @@
 import { ExplainedError } from "../../base/explained-error.ts";
 import { hexId, NO_NODE, type Index, type NodeId } from "../../base/ids.ts";
-import { entryFingerprint } from "../../base/term-history.ts";
+import { entryFingerprint, hasRivalTerm } from "../../base/term-history.ts";
 import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
+import type { LogClient } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { EntryType, MessageType, type Message } from "../../proto/raft-message.ts";
 import { isUpToDate, type EntryId } from "../../raft/log.ts";
@@ -12,11 +13,14 @@ import type { KnownMembers } from "../known-members.ts";
 
 /** The maximum number of peers whose reports are tracked. An unknown peer can use any ID, so the set needs a limit. */
 const MAX_REPORTERS = 32;
+/** The number of terms that a member describes to its peers. A peer compares them with all of its own. */
+const REPORTED_TERMS = 16;
 
 export interface OlderCopyGuardOptions {
   readonly raft: Pick<RawNode, "status" | "basicStatus" | "stableIndex" | "resetMemberProgress">;
   /** The part of the log that the WAL has synced. */
   readonly log: Pick<MemoryStorage, "lastIndex" | "term" | "firstIndex" | "entries">;
+  readonly client: Pick<LogClient, "appliedTerms">;
   readonly logger: Logger;
   readonly members: Pick<KnownMembers, "isKnown" | "isRemoved">;
   readonly onFailure: (error: unknown) => void;
@@ -76,16 +80,18 @@ export class OlderCopyGuard implements LogComparison {
   }
 
   end(): LogEnd {
-    const { raft, log } = this.#options;
+    const { raft, log, client } = this.#options;
     return {
       ...this.#describeEntry(log.lastIndex()),
       appliedIndex: this.#appliedIndex,
       appliedTerm: log.term(this.#appliedIndex) ?? 0,
       voters: [...jointVoters(raft.status().configuration)],
+      termStarts: client.appliedTerms().starts.slice(-REPORTED_TERMS),
     };
   }
 
-  contradicts({ index, term, fingerprint, appliedIndex, appliedTerm }: LogEnd): boolean {
+  contradicts({ index, term, fingerprint, appliedIndex, appliedTerm, termStarts }: LogEnd): boolean {
+    if (hasRivalTerm(this.#options.client.appliedTerms().starts, termStarts)) return true;
     const committedTerm = appliedIndex <= this.#appliedIndex ? this.#options.log.term(appliedIndex) : undefined;
     if (committedTerm !== undefined && appliedTerm !== 0 && committedTerm !== appliedTerm) return true;
     const localEnd = this.#describeEntry(index);

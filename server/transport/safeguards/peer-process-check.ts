@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type NodeId } from "../../base/ids.ts";
+import type { TermStart } from "../../base/term-history.ts";
 import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
 import type { PeerHandlers } from "../../ports/peer-handlers.ts";
 import { getHeader, parseHexId, senderUrls } from "../network-identity.ts";
@@ -9,6 +10,8 @@ const INCARNATION_HEADER = "X-Kvorum-Incarnation";
 /** The numeric fields of a `LogEnd`, separated by spaces. */
 const LOG_END_HEADER = "X-Kvorum-Log-End";
 const VOTERS_HEADER = "X-Kvorum-Voters";
+/** The index, term and fingerprint of each term's start, joined by colons. Spaces separate the terms. */
+const TERM_STARTS_HEADER = "X-Kvorum-Term-Starts";
 /**
  * The header with the recipient's incarnation, if the recipient's log has diverged from the sender's. The sender must
  * report this, because only the member with the longer log can detect the divergence.
@@ -54,12 +57,13 @@ export class PeerProcessCheck {
 
   headersFor(peer: NodeId | undefined): Readonly<Record<string, string>> {
     const { incarnation, comparison } = this.#options;
-    const { index, term, fingerprint, appliedIndex, appliedTerm, voters } = comparison.end();
+    const { index, term, fingerprint, appliedIndex, appliedTerm, voters, termStarts } = comparison.end();
     const divergedIncarnation = peer === undefined ? undefined : this.#divergedIncarnations.get(peer);
     return {
       [INCARNATION_HEADER]: incarnation,
       [LOG_END_HEADER]: [index, term, fingerprint, appliedIndex, appliedTerm].join(" "),
       [VOTERS_HEADER]: voters.map(hexId).join(" "),
+      [TERM_STARTS_HEADER]: termStarts.map((start) => [start.index, start.term, start.fingerprint].join(":")).join(" "),
       ...(divergedIncarnation !== undefined && { [CONTRADICTED_HEADER]: divergedIncarnation }),
     };
   }
@@ -130,5 +134,12 @@ function parseLogEnd(headers: IncomingHttpHeaders): LogEnd | undefined {
   if (!/^\d{1,15}(?: \d{1,15}){4}$/.test(text)) return undefined;
   const [index = 0, term = 0, fingerprint = 0, appliedIndex = 0, appliedTerm = 0] = text.split(" ").map(Number);
   const voters = (getHeader(headers, VOTERS_HEADER) ?? "").split(" ").flatMap((id) => parseHexId(id) ?? []);
-  return { index, term, fingerprint, appliedIndex, appliedTerm, voters };
+  const termStarts = (getHeader(headers, TERM_STARTS_HEADER) ?? "").split(" ").flatMap(parseTermStart);
+  return { index, term, fingerprint, appliedIndex, appliedTerm, voters, termStarts };
+}
+
+function parseTermStart(text: string): readonly TermStart[] {
+  if (!/^\d{1,15}:\d{1,15}:\d{1,15}$/.test(text)) return [];
+  const [index = 0, term = 0, fingerprint = 0] = text.split(":").map(Number);
+  return [{ index, term, fingerprint }];
 }

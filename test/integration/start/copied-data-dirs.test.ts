@@ -144,3 +144,26 @@ test("a member catches up from an older copy, from an empty data directory, and 
   await leader.stop();
   await expect.poll(() => other.client.put("without the leader", "")).toBeDefined();
 });
+
+test("a member with newer data stays apart from older copies that have reused its term, also after it has compacted its log", async () => {
+  // With this timeout, each start has one election, so both histories get the same term.
+  const flags = ["--snapshot-count=20", "--snapshot-catchup-entries=0", "--election-timeout=5000"];
+  const cluster = await createCluster(3, flags);
+  await cluster.start();
+  const [first, second, newer] = cluster.members;
+  await Promise.all(cluster.members.map((member) => member.kill()));
+  for (const { dataDir } of [first, second]) cpSync(dataDir, `${dataDir}.copy`, { recursive: true });
+  await cluster.start();
+  for (let n = 0; n < 100; n++) await newer.client.put("only in the true history", String(n));
+  const { raftTerm } = await newer.client.status();
+  await Promise.all(cluster.members.map((member) => member.kill()));
+
+  for (const member of [first, second]) {
+    restoreCopy(`${member.dataDir}.copy`, member);
+    member.start();
+  }
+  await Promise.all([first.ready(60_000), second.ready(60_000)]);
+  expect((await first.client.status()).raftTerm).toBe(raftTerm);
+  newer.start();
+  await newer.logged("ignoring a peer whose history has diverged");
+});

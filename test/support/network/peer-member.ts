@@ -51,7 +51,7 @@ export const silentLogger: Logger = {
  * conflict.
  */
 export const emptyLog: PeerHandlers["comparison"] = {
-  end: () => ({ index: 0, term: 0, fingerprint: 0, appliedIndex: 0, appliedTerm: 0, voters: [] }),
+  end: () => ({ index: 0, term: 0, fingerprint: 0, appliedIndex: 0, appliedTerm: 0, voters: [], termStarts: [] }),
   appliedIndexToReport: () => 0,
   onRecordedIndex: () => undefined,
   contradicts: () => false,

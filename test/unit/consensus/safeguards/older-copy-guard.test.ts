@@ -7,6 +7,9 @@ import { emptyLog, silentLogger } from "../../../support/network/peer-member.ts"
 import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
 
 const REPORTING_PEER = 9n;
+/** The member has applied 20 terms, and each began at ten times its number. The last has only its first entry. */
+const starts = Array.from({ length: 20 }, (_, at) => ({ index: 10 * (at + 1), term: at + 1, fingerprint: 19 - at }));
+const client = { appliedTerms: () => ({ starts }) };
 
 /**
  * Creates a group in which only voter 1 has the latest write. An older copy is a member that runs on an outdated copy
@@ -34,6 +37,7 @@ function groupWithOlderCopies(voters: readonly NodeId[], olderCopies: readonly N
   const members = { isKnown: (id: NodeId) => voters.includes(id), isRemoved: (id: NodeId) => removed.has(id) };
   for (const id of olderCopies) {
     const guard = new OlderCopyGuard({
+      client,
       members,
       onFailure: (error) => void failures.push(error),
       raft: group.node(id),
@@ -190,6 +194,7 @@ test.each([
   "a member that %s reports only what it would keep in a power failure",
   (_, { applied, stableIndex, lastIndex }, reported) => {
     const guard = new OlderCopyGuard({
+      client,
       raft: { basicStatus: () => ({ applied }), stableIndex },
       log: { lastIndex: () => lastIndex },
     });
@@ -213,4 +218,19 @@ test("a heartbeat does not end an older copy's wait for the entries that the lea
   guard.shouldDrop(makeMessage({ type: MessageType.Heartbeat, to: 2n, term }));
   guard.tick();
   expect(guard.appliedIndexToReport()).toBe(0);
+});
+
+test.each([
+  ["the same request", { index: 20, term: 2, fingerprint: 18 }, false],
+  ["another request", { index: 20, term: 2, fingerprint: 7 }, true],
+  ["another request at a later entry", { index: 22, term: 2, fingerprint: 7 }, true],
+  ["another request one entry later, as after a snapshot from etcd", { index: 21, term: 2, fingerprint: 7 }, false],
+  ["another request one entry earlier", { index: 19, term: 2, fingerprint: 7 }, false],
+  ["an unknown request", { index: 20, term: 2, fingerprint: 0 }, false],
+  ["a request that this member has not applied yet", { index: 200, term: 20, fingerprint: 7 }, false],
+  ["a term that this member lacks", { index: 20, term: 21, fingerprint: 7 }, false],
+])("a peer whose term began with %s has diverged or not, whatever the log in memory holds", (_, start, expected) => {
+  const guard = groupWithOlderCopies([1n, 2n], [1n]).guards.get(1n)!;
+  expect(guard.end().termStarts).toEqual(starts.slice(4));
+  expect(guard.contradicts({ ...emptyLog.end(), termStarts: [starts[0], start] })).toBe(expected);
 });

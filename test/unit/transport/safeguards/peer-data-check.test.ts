@@ -214,3 +214,23 @@ test("each process of a peer is reported once, even if the peer is unknown, and 
   }
   expect(calls).toEqual([MEMBER_2, false, false, MEMBER_2, true]);
 });
+
+test.each([
+  ["intact", (text) => text, 2],
+  ["missing, as from an older release", () => undefined, 0],
+  ["partly malformed", (text) => text.replace("4:", "x:"), 1],
+])("a peer's term starts reach the comparison if their header is %s", (_, change, count) => {
+  const termStarts = [
+    { index: 4, term: 2, fingerprint: 4_000_000_000 },
+    { index: 90, term: 3, fingerprint: 0 },
+  ];
+  const sender = createMember(MEMBER_2, {
+    comparison: { ...emptyLog, end: () => ({ ...emptyLog.end(), termStarts }) },
+  });
+  const headers = asReceived(sender.check.headersFor(MEMBER_1));
+  const received = [];
+  const comparison = { ...emptyLog, contradicts: (end) => void received.push(...end.termStarts) };
+  const name = "x-kvorum-term-starts";
+  createMember(MEMBER_1, { comparison }).check.checkPeer(MEMBER_2, { ...headers, [name]: change(headers[name]) });
+  expect(received).toEqual(termStarts.slice(2 - count));
+});
