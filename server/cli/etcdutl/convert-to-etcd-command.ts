@@ -113,7 +113,7 @@ async function convert(folder: DataFolder, target: EtcdTarget, waitMs: number): 
 
 /** Says what etcd needs, apart from what the flags have already checked. */
 function describeResult({ root }: DataFolder, member: ReturnedMember, target: EtcdTarget): readonly string[] {
-  const { release, quotaBytes, learners, hasAlarms } = member;
+  const { release, quotaBytes, learners, hasAlarms, hasUncommittedEntries } = member;
   const next = formatMinorVersion({ ...release, minor: release.minor + 1 });
   const releases = [formatMinorVersion(release), ...(isCompatibilityName(next) ? [next] : [])];
   const flag = learners > 1 ? ` It needs --max-learners=${String(learners)}.` : "";
@@ -127,5 +127,11 @@ function describeResult({ root }: DataFolder, member: ReturnedMember, target: Et
     );
   }
   if (hasAlarms) lines.push('The cluster has an alarm, so etcd refuses writes until you run "etcdctl alarm disarm".');
+  if (hasUncommittedEntries) {
+    lines.push(
+      "The log ends with writes that may have been acknowledged, and that etcd's --force-new-cluster would drop. If you " +
+        "need that flag, start Kvorum with it, stop it, and convert again.",
+    );
+  }
   return lines;
 }

@@ -48,6 +48,8 @@ export interface ToEtcdOptions extends StageOptions {
 export interface ReturnedMember extends EtcdNeeds {
   readonly learners: number;
   readonly hasAlarms: boolean;
+  /** Whether the log ends with entries that it does not record as committed. They may have been acknowledged. */
+  readonly hasUncommittedEntries: boolean;
 }
 
 /**
@@ -65,10 +67,10 @@ export async function convertToEtcd(options: ToEtcdOptions): Promise<ReturnedMem
   const machine = new StateMachine(REPLAY_OPTIONS);
   let conversion: Conversion;
   let needs: EtcdNeeds;
+  let log: ShortLog;
   try {
-    const staged = await stage(options, found, machine);
-    ({ needs } = staged);
-    conversion = { to: "etcd", release: compatibilityFor(needs.release), ...(await stageLog(options, staged.log)) };
+    ({ needs, log } = await stage(options, found, machine));
+    conversion = { to: "etcd", release: compatibilityFor(needs.release), ...(await stageLog(options, log)) };
     await options.onStaged?.();
     await writeConversionMarker(disk, folder, conversion);
   } catch (error) {
@@ -81,6 +83,7 @@ export async function convertToEtcd(options: ToEtcdOptions): Promise<ReturnedMem
     ...needs,
     learners,
     hasAlarms: [AlarmType.NOSPACE, AlarmType.CORRUPT].some((type) => machine.alarms.has(type)),
+    hasUncommittedEntries: log.entries.some(({ index }) => index > log.hardState.commit),
   };
 }
 

@@ -73,6 +73,15 @@ test("a directory on which no member has run cannot go back to etcd", async () =
   await expect(convertToEtcd(new AuditedHost().options())).rejects.toThrow("no member has run on it");
 });
 
+test.each([
+  [5, true],
+  [6, false],
+])("with %i of 6 entries committed, the way back warns of uncommitted ones: %s", async (commit, expected) => {
+  const host = await etcdHost(firstEntries(), [...firstEntries(), ...puts(5, 6, 2)], commit);
+  await convertFromEtcd(host.options());
+  expect((await convertToEtcd(host.options())).hasUncommittedEntries).toBe(expected);
+});
+
 test("a member whose store has lost what the WAL no longer has cannot go back to etcd", async () => {
   const host = await etcdHost(firstEntries());
   await convertFromEtcd(host.options());
