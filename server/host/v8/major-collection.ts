@@ -1,5 +1,5 @@
 import { constants, PerformanceObserver } from "node:perf_hooks";
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { gcKind } from "./major-marking.ts";
 
 /** V8 starts a major collection once buffers have grown by this much since the last one. */
@@ -28,10 +28,20 @@ export function collectDropped(bytes: number): void {
 }
 
 /**
+ * Starts a major collection, unless it would block the event loop. V8 collects at once if buffers have grown by half of
+ * the heap's limit, and the dead buffers and the trigger's own can add up to twice `TRIGGER_BYTES`.
+ */
+export function tryStartCollection(): boolean {
+  const isIncremental = getHeapStatistics().heap_size_limit >= 4 * TRIGGER_BYTES;
+  if (isIncremental) startCollection();
+  return isIncremental;
+}
+
+/**
  * Starts an incremental major collection. `gc` would block the event loop for the whole collection, so this function
  * allocates a buffer that passes V8's trigger instead. The buffer's pages are never touched, so they take no memory.
  */
-export function startCollection(): void {
+function startCollection(): void {
   setBufferTrigger(true);
   Buffer.allocUnsafeSlow(TRIGGER_BYTES + 1024 * 1024);
 }

@@ -1,6 +1,6 @@
 import { loadMallocTrim } from "../malloc-trim.ts";
 import { anonymousBytes } from "./anonymous-memory.ts";
-import { startCollection } from "./major-collection.ts";
+import { tryStartCollection } from "./major-collection.ts";
 
 /** A process counts as quiet while its event loop works for less than this share of the time. */
 const MAX_UTILIZATION = 1 / 2;
@@ -15,8 +15,8 @@ const MAX_INTERVAL_MS = 240_000;
 /** What a `MemoryRelease` needs from the process. */
 export interface ReleaseHost {
   readonly usedBytes: () => number;
-  /** Starts a major collection, which runs beside the requests. */
-  readonly startCollection: () => void;
+  /** Starts a major collection that runs beside the requests. Returns false if V8 cannot do that. */
+  readonly startCollection: () => boolean;
   /** Returns freed memory to the kernel. */
   readonly trim: () => void;
 }
@@ -47,8 +47,7 @@ export class MemoryRelease {
       trim();
       [this.#state, this.#lowestBytes] = ["waiting", usedBytes()];
     } else if (this.#isDue(nowMs, bytes)) {
-      [this.#state, this.#lastMs] = ["collecting", nowMs];
-      start();
+      [this.#state, this.#lastMs] = [start() ? "collecting" : "collected", nowMs];
     }
   }
 
@@ -68,7 +67,7 @@ export function processMemoryRelease(): MemoryRelease {
   let trim: (() => void) | undefined;
   return new MemoryRelease({
     usedBytes: () => anonymousBytes() ?? 0,
-    startCollection,
+    startCollection: tryStartCollection,
     trim: () => (trim ??= loadMallocTrim())?.(),
   });
 }

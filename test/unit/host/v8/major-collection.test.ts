@@ -27,3 +27,18 @@ test.each([
   const flags = [...NODE_FLAGS, "--no-memory-reducer", "--eval", program];
   expect(execFileSync(process.execPath, flags, { encoding: "utf8" })).toBe("freed\n");
 });
+
+test.each([
+  [128, false],
+  [256, true],
+])("with an old generation of %i MiB, a collection starts only if it does not block: %s", (oldMib, starts) => {
+  const program = `
+    const { tryStartCollection } = require("./server/host/v8/major-collection.ts");
+    globalThis.garbage = Buffer.allocUnsafeSlow(40 * 2 ** 20);
+    const profiler = new (require("node:v8").GCProfiler)();
+    profiler.start();
+    const hasStarted = tryStartCollection();
+    console.log(hasStarted, profiler.stop().statistics.some(({ gcType }) => gcType === "MarkSweepCompact"));`;
+  const flags = ["--no-warnings", "--max-semi-space-size=8", `--max-old-space-size=${oldMib}`, "--eval", program];
+  expect(execFileSync(process.execPath, flags, { encoding: "utf8" })).toBe(`${starts} false\n`);
+});

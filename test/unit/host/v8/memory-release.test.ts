@@ -6,11 +6,11 @@ import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
 const MIB = 1024 * 1024;
 
 /** A process that was busy, and used `mib`, at its first poll. A trim brings it to `trimmedMib`. */
-function setUp(mib, trimmedMib = mib) {
+function setUp(mib, trimmedMib = mib, canCollect = true) {
   const state = { mib, calls: [] };
   const release = new MemoryRelease({
     usedBytes: () => state.mib * MIB,
-    startCollection: () => state.calls.push("collect"),
+    startCollection: () => canCollect && state.calls.push("collect") > 0,
     trim: () => {
       state.calls.push("trim");
       state.mib = trimmedMib;
@@ -45,6 +45,11 @@ test("a trim follows the release's own collection, once the process is quiet", (
   expect([poll(2000), poll(15_000, 100), poll(17_000)]).toEqual([[], ["collect"], []]);
   release.onCollected();
   expect([poll(19_000, 100, 0.9), poll(21_000), poll(23_000)]).toEqual([[], ["trim"], []]);
+});
+
+test("a process that cannot collect beside its requests only trims", () => {
+  const { poll } = setUp(60, 60, false);
+  expect([poll(15_000, 100), poll(17_000)]).toEqual([[], ["trim"]]);
 });
 
 test("memory that a release could not free causes no further one", () => {
