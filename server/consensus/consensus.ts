@@ -234,8 +234,8 @@ export class Consensus implements Log {
     return this.#compactor.compact(stored);
   }
 
-  trim(stored: StoredPosition, keptBytes: number): Promise<void> {
-    return this.#compactor.trim(stored, keptBytes);
+  trim(stored: StoredPosition, keptBytes: number): void {
+    this.#compactor.trim(stored, keptBytes);
   }
 
   async read(after: Index, maxBytes: number): Promise<readonly Entry[]> {

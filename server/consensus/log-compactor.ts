@@ -25,16 +25,24 @@ export interface LogCompactorOptions {
  */
 export class LogCompactor {
   readonly #options: LogCompactorOptions;
+  /** The index of the last trim's snapshot, as long as the WAL has no marker for it. */
+  #unmarkedIndex: Index | undefined;
 
   constructor(options: LogCompactorOptions) {
     this.#options = options;
   }
 
   /** Compacts the log up to a position. Call it only after the store has synced that position. */
-  async compact(stored: StoredPosition): Promise<void> {
-    const { log, logger, catchUpEntries, catchUpBytes } = this.#options;
-    const { index } = stored;
-    if (!(await this.#saveSnapshot(stored))) return;
+  async compact({ index, confState }: StoredPosition): Promise<void> {
+    const { wal, log, retention, clock, logger, onMarkerWritten, catchUpEntries, catchUpBytes } = this.#options;
+    const isNew = log.createSnapshot(index, confState, undefined);
+    const { metadata } = log.snapshot();
+    if (!isNew && (index !== metadata.index || index !== this.#unmarkedIndex)) return;
+    this.#unmarkedIndex = undefined;
+    const startMs = clock.monotonicMs();
+    await wal.append({ entries: [], snapshot: metadata, sync: true });
+    onMarkerWritten?.(clock.monotonicMs() - startMs);
+    await wal.releaseBelow(index, retention.findFirstNeeded());
     logger.info("saved snapshot", { "snapshot-index": index });
     const compactIndex = this.#lastCompactableIndex(index, catchUpEntries, catchUpBytes);
     if (compactIndex <= log.firstIndex() - 1) return;
@@ -43,26 +51,18 @@ export class LogCompactor {
   }
 
   /**
-   * Like `compact`, but removes only entries that every member has applied, and keeps the last `keptBytes` of those. It
-   * does nothing while a member is away, so that member catches up as if the log were never trimmed.
+   * Drops the stored entries that every member has applied from memory, except for the last `keptBytes` of them. It
+   * writes no marker, so a restart loads the same entries as without it.
    */
-  async trim(stored: StoredPosition, keptBytes: number): Promise<void> {
+  trim({ index, confState }: StoredPosition, keptBytes: number): void {
     const { log, retention } = this.#options;
-    const sharedIndex = Math.min(stored.index, log.lastIndex(), retention.sharedIndex);
-    const trimIndex = this.#lastCompactableIndex(sharedIndex, Infinity, keptBytes);
-    if (trimIndex >= log.firstIndex() && (await this.#saveSnapshot(stored))) log.compact(trimIndex);
-  }
-
-  /** Returns false if the log already has a snapshot that is as recent. */
-  async #saveSnapshot({ index, confState }: StoredPosition): Promise<boolean> {
-    const { wal, log, retention, clock, onMarkerWritten } = this.#options;
-    if (!log.createSnapshot(index, confState, undefined)) return false;
-    const { metadata } = log.snapshot();
-    const startMs = clock.monotonicMs();
-    await wal.append({ entries: [], snapshot: metadata, sync: true });
-    onMarkerWritten?.(clock.monotonicMs() - startMs);
-    await wal.releaseBelow(index, retention.findFirstNeeded());
-    return true;
+    // The store is ahead of the log while a snapshot is being installed.
+    if (index > log.lastIndex()) return;
+    const trimIndex = this.#lastCompactableIndex(Math.min(index, retention.sharedIndex), Infinity, keptBytes);
+    if (trimIndex < log.firstIndex()) return;
+    // Raft needs a snapshot that covers the dropped entries, in case a member joins.
+    if (log.createSnapshot(index, confState, undefined)) this.#unmarkedIndex = index;
+    log.compact(trimIndex);
   }
 
   /** Returns the index after which the log has as many entries up to `index` as both limits allow. */

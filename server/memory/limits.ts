@@ -97,7 +97,7 @@ export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): Store
   };
 }
 
-/** A member keeps this much of the log that every member has, to compare it with that of a member on an older copy. */
+/** A member keeps this much of the log that every member has, and trims the rest in steps of this size. */
 export const LOG_TRIM_BYTES = MIB;
 
 /**

@@ -71,7 +71,8 @@ export function makeStateComponents(
   const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
   const minRecords = config.savedIndexRecords;
-  const indexSaver = new IndexSaver({ ...reads, clock, logger, onFailure, knownDamage, minRecords });
+  const background = { ...reads, clock, logger, onFailure };
+  const indexSaver = new IndexSaver({ ...background, knownDamage, minRecords });
   return {
     applied,
     workQueue,
@@ -84,12 +85,9 @@ export function makeStateComponents(
     knownDamage,
     openReads: () => pins.count + scanPins.count,
     compactor: new Compactor({
-      ...reads,
+      ...background,
       hashing,
       indexSaver,
-      clock,
-      logger,
-      onFailure,
       batchLimit: config.compactionBatchLimit,
       pauseMs: config.compactionPauseMs,
     }),
@@ -98,7 +96,6 @@ export function makeStateComponents(
       flush: () => flusher.flush(),
       flushed: () => flusher.flushedPosition,
       log,
-      clock,
       onFailure,
       snapshotIndex: recovered.log.snapshot?.index ?? 0,
       ...config,

@@ -103,8 +103,8 @@ export interface Log {
   watchStore<T>(operation: Promise<T>): Promise<T>;
   /** Compacts the log, given that the store holds everything up to this position. Resolves when compaction is done. */
   compact(stored: StoredPosition): Promise<void>;
-  /** Like `compact`, but removes only the entries that every member has, except for the last `keptBytes` of them. */
-  trim(stored: StoredPosition, keptBytes: number): Promise<void>;
+  /** Like `compact`, but only drops from memory what every member has, except for the last `keptBytes` of that. */
+  trim(stored: StoredPosition, keptBytes: number): void;
   /**
    * Reads the entries that follow both `after` and the last compaction, in order. Returns up to `maxBytes`, but at
    * least one entry. Returns an empty list at the end of the log.

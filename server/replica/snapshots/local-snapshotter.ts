@@ -1,7 +1,6 @@
 import type { Index } from "../../base/ids.ts";
 import type { AppliedIndex } from "../applied-index.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Log } from "../../ports/log.ts";
 import type { Entry } from "../../proto/raft-message.ts";
 import { payloadSize } from "../../raft/limit-entries.ts";
@@ -11,8 +10,6 @@ import { payloadSize } from "../../raft/limit-entries.ts";
  * memory.
  */
 const MAX_BYTES_SINCE_SNAPSHOT = 32 * 1024 * 1024;
-/** A trim syncs the WAL, so a busy member limits their rate. */
-const MIN_TRIM_INTERVAL_MS = 1000;
 
 export interface LocalSnapshotterOptions {
   readonly applied: AppliedIndex;
@@ -21,7 +18,6 @@ export interface LocalSnapshotterOptions {
   /** Returns the position of the last flush, if there was one. */
   readonly flushed: () => AppliedPosition | undefined;
   readonly log: () => Pick<Log, "compact" | "trim">;
-  readonly clock: Pick<Clock, "monotonicMs">;
   /** The index at which the log begins. */
   readonly snapshotIndex: Index;
   /** The number of applied entries between two snapshots. */
@@ -45,7 +41,6 @@ export class LocalSnapshotter {
   #isForced = false;
   #bytesSinceSnapshot = 0;
   #bytesSinceTrim = 0;
-  #lastTrimMs = -Infinity;
 
   constructor(options: LocalSnapshotterOptions) {
     this.#options = options;
@@ -60,14 +55,23 @@ export class LocalSnapshotter {
     if (this.#bytesSinceSnapshot >= Math.min(this.#options.logBytes, MAX_BYTES_SINCE_SNAPSHOT)) this.force();
   }
 
-  /** Takes a snapshot or trims the log, if that is due. Call it after applying entries. */
+  /** Takes a snapshot if one is due. Call it after applying entries. */
   onApplied(): void {
-    const { applied, snapshotCount, logTrimBytes, clock } = this.#options;
+    const { applied, snapshotCount, logTrimBytes, onFailure } = this.#options;
+    if (this.#bytesSinceTrim >= logTrimBytes && !this.#isRunning) this.#trim();
     const newEntries = applied.value - this.#lastIndex;
-    if (this.#isRunning || newEntries === 0) return;
-    if (newEntries >= snapshotCount || this.#isForced) this.#run(() => this.#takeSnapshot());
-    else if (this.#bytesSinceTrim >= logTrimBytes && clock.monotonicMs() >= this.#lastTrimMs + MIN_TRIM_INTERVAL_MS)
-      this.#run(() => this.#trim());
+    if (this.#isRunning || newEntries === 0 || (newEntries < snapshotCount && !this.#isForced)) return;
+    this.#isRunning = true;
+    this.#isForced = false;
+    this.#bytesSinceSnapshot = 0;
+    this.#takeSnapshot().then(
+      () => {
+        this.#isRunning = false;
+      },
+      (error: unknown) => {
+        onFailure(error);
+      },
+    );
   }
 
   /** Forces a snapshot after the current batch, regardless of the number of entries. */
@@ -80,23 +84,15 @@ export class LocalSnapshotter {
     this.#lastIndex = index;
   }
 
-  #run(task: () => Promise<void>): void {
-    this.#isRunning = true;
-    task().then(() => (this.#isRunning = false), this.#options.onFailure);
-  }
-
-  async #trim(): Promise<void> {
-    const { flushed, log, clock, logTrimBytes } = this.#options;
+  #trim(): void {
+    const { flushed, log, logTrimBytes } = this.#options;
     this.#bytesSinceTrim = 0;
-    this.#lastTrimMs = clock.monotonicMs();
     const position = flushed();
-    if (position?.confState) await log().trim({ index: position.index, confState: position.confState }, logTrimBytes);
+    if (position?.confState) log().trim({ index: position.index, confState: position.confState }, logTrimBytes);
   }
 
   async #takeSnapshot(): Promise<void> {
     const { flush, log } = this.#options;
-    this.#isForced = false;
-    this.#bytesSinceSnapshot = 0;
     const { index, confState } = await flush();
     if (confState === undefined) return;
     this.#lastIndex = Math.max(this.#lastIndex, index);

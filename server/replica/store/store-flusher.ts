@@ -1,7 +1,7 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
-import { ROUGHLY, type Clock, type Timer } from "../../ports/clock.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import { nextIteration } from "../../ports/pause.ts";
 import type { RecordTotals } from "../../snapshot/reserved-layout.ts";
 import { NodeStats } from "../node-stats.ts";
@@ -57,13 +57,11 @@ export class StoreFlusher {
       if (!this.#running) this.#flushInBackground();
       return;
     }
-    this.#timer ??= this.#clock.after(this.#limits.intervalMs, this.#onTimer, ROUGHLY);
+    this.#timer ??= this.#clock.after(this.#limits.intervalMs, () => {
+      this.#timer = undefined;
+      if (!this.#running) this.#flushInBackground();
+    });
   }
-
-  readonly #onTimer = (): void => {
-    this.#timer = undefined;
-    if (!this.#running) this.#flushInBackground();
-  };
 
   /** The newest revision in the store. The store holds exactly the revisions up to this one. */
   get flushedRevision(): Revision {

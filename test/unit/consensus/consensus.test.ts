@@ -278,7 +278,7 @@ describe("the log", () => {
     member.network.reportedIndex = () => reported;
     const entries = threeEntries.entries.map((entry) => ({ ...entry, data: Uint8Array.of(1) }));
     await member.receive("App", { ...threeEntries, entries });
-    await member.log.trim({ index: BASE + 2, confState: member.confState }, 0);
+    member.log.trim({ index: BASE + 2, confState: member.confState }, 0);
     expect((await member.log.read(0, 0))[0].index).toBe(first);
   });
 });

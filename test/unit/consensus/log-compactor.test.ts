@@ -61,25 +61,27 @@ test("a position that is no later than the last snapshot writes no marker", asyn
 });
 
 test.each([
-  { shared: Infinity, kept: 200, first: 7, markers: [8] },
-  { shared: 5, kept: 200, first: 4, markers: [8] },
-  { shared: 5, kept: 499, first: 2, markers: [8] },
-  { shared: 5, kept: 500, first: 1, markers: [] },
-  { shared: 0, kept: 0, first: 1, markers: [] },
+  { stored: 8, shared: Infinity, kept: 200, first: 7, snapshot: 8 },
+  { stored: 8, shared: 5, kept: 200, first: 4, snapshot: 8 },
+  { stored: 8, shared: 5, kept: 499, first: 2, snapshot: 8 },
+  { stored: 8, shared: 5, kept: 500, first: 1, snapshot: 0 },
+  { stored: 8, shared: 0, kept: 0, first: 1, snapshot: 0 },
+  { stored: 11, shared: 5, kept: 0, first: 1, snapshot: 0 },
 ])(
-  "if every member has $shared entries, a trim at 8 that keeps $kept bytes keeps the log from $first on",
-  async ({ shared, kept, first, markers }) => {
-    const { log, wal, retention, trim } = setUp(100);
+  "if every member has $shared entries, a trim at $stored that keeps $kept bytes keeps the log from $first on",
+  ({ stored, shared, kept, first, snapshot }) => {
+    const { log, retention, trim } = setUp(100);
     retention.sharedIndex = shared;
-    await trim(8, kept);
-    expect([log.firstIndex(), wal.append.mock.calls.map(([{ snapshot }]) => snapshot.index)]).toEqual([first, markers]);
+    trim(stored, kept);
+    expect([log.firstIndex(), log.snapshot().metadata.index]).toEqual([first, snapshot]);
   },
 );
 
-test("a trim removes no entry before its marker is synced, because older entries are read back from the WAL", async () => {
-  const { log, wal, trim } = setUp();
-  wal.append.mockReturnValue(new Promise(() => {}));
-  void trim(8, 0);
-  await new Promise(setImmediate);
-  expect(log.firstIndex()).toBe(1);
+test("a trim writes no marker, and does not keep a compaction at its index from writing one", async () => {
+  const { wal, trim, compact } = setUp();
+  trim(8, 0);
+  await compact(7);
+  expect(wal.append).not.toHaveBeenCalled();
+  for (const index of [8, 8]) await compact(index);
+  expect(wal.append.mock.calls.flat()).toMatchObject([{ snapshot: { index: 8 } }]);
 });

@@ -166,36 +166,24 @@ test("the log is not compacted until the store has a configuration", async () =>
   expect(compacted).toEqual([{ index: 2, confState }]);
 });
 
-test("the log is trimmed to the last flush after each step of bytes, at most once a second", async () => {
-  const [applied, clock, trims] = [new AppliedIndex(0), new ManualClock(), []];
+test("the log is trimmed to the last flush after each step of bytes", () => {
+  const [applied, trims] = [new AppliedIndex(0), []];
   const snapshotter = new LocalSnapshotter({
     applied,
-    clock,
     flushed: () => (applied.value > 1 ? { index: applied.value - 1, confState } : undefined),
-    log: () => ({ trim: async ({ index }, keptBytes) => trims.push([index, keptBytes]) }),
+    log: () => ({ trim: ({ index }, keptBytes) => trims.push([index, keptBytes]) }),
     snapshotIndex: 0,
     snapshotCount: 100,
     logBytes: Infinity,
     logTrimBytes: 100,
-    onFailure: expect.unreachable,
   });
-  const steps = [
-    { waitMs: 0, bytes: 100 },
-    { waitMs: 1000, bytes: 99 },
-    { waitMs: 0, bytes: 1 },
-    { waitMs: 999, bytes: 100 },
-    { waitMs: 1, bytes: 0 },
-    { waitMs: 1000, bytes: 99 },
-  ];
-  for (const { waitMs, bytes } of steps) {
-    clock.advance(waitMs);
+  for (const bytes of [100, 99, 1, 100, 99]) {
     snapshotter.onCommitted([{ data: new Uint8Array(bytes) }]);
     applied.advanceTo(applied.value + 1);
     snapshotter.onApplied();
-    await new Promise(setImmediate);
   }
   expect(trims).toEqual([
     [2, 100],
-    [4, 100],
+    [3, 100],
   ]);
 });
