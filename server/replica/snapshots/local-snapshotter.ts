@@ -3,7 +3,6 @@ import type { AppliedIndex } from "../applied-index.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import type { Log } from "../../ports/log.ts";
 import type { Entry } from "../../proto/raft-message.ts";
-import { payloadSize } from "../../raft/limit-entries.ts";
 
 /**
  * The limit on the size of the log since the last snapshot. A restart reads that part of the log and keeps it in
@@ -49,7 +48,7 @@ export class LocalSnapshotter {
 
   /** Counts the bytes of entries that are about to be applied. */
   onCommitted(entries: readonly Entry[]): void {
-    const bytes = payloadSize(entries);
+    const bytes = entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
     this.#bytesSinceSnapshot += bytes;
     this.#bytesSinceTrim += bytes;
     if (this.#bytesSinceSnapshot >= Math.min(this.#options.logBytes, MAX_BYTES_SINCE_SNAPSHOT)) this.force();

@@ -59,7 +59,7 @@ test("memory that a release could not free causes no further one", () => {
   expect([poll(17_000), poll(100_000, 249), poll(102_000, 250)]).toEqual([["trim"], [], ["collect"]]);
 });
 
-test.runIf(process.platform === "linux")("a process returns dead buffers that lie between live ones", () => {
+test("a process on Linux returns dead buffers that lie between live ones", () => {
   const program = `
     const { anonymousBytes } = require("./server/host/v8/anonymous-memory.ts");
     const release = require("./server/host/v8/memory-release.ts").processMemoryRelease();
@@ -78,5 +78,6 @@ test.runIf(process.platform === "linux")("a process returns dead buffers that li
   const flags = [...NODE_FLAGS, "--expose-gc", "--no-memory-reducer", "--eval", program];
   // With this threshold, glibc never shortens its heap by itself.
   const env = { ...process.env, MALLOC_TRIM_THRESHOLD_: String(2 ** 30), MALLOC_MMAP_THRESHOLD_: String(2 ** 20) };
-  expect(execFileSync(process.execPath, flags, { encoding: "utf8", env })).toBe("returned 800\n");
+  const expected = process.platform === "linux" ? "returned 800\n" : "kept\n";
+  expect(execFileSync(process.execPath, flags, { encoding: "utf8", env })).toBe(expected);
 });
