@@ -26,10 +26,10 @@ export interface SavedIndexHeader {
 }
 
 /**
- * The key index is saved in the store only if there are at least this many records. Rebuilding the index from fewer
- * records takes less time than loading the program.
+ * The key index is saved in the store only if there are at least this many records. Rebuilding the index from that many
+ * records adds more than a second to startup.
  */
-export const MIN_RECORDS_TO_SAVE_INDEX = 20_000;
+export const MIN_RECORDS_TO_SAVE_INDEX = 200_000;
 
 const HEADER_KEY = ascii("savedIndex");
 /** The first byte of page keys. It sorts after the names of all other private rows. */

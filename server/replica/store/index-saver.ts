@@ -23,9 +23,6 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
  * times as long to load as a record in the saved index.
  */
 const MAX_UNSAVED_FRACTION = 1 / 32;
-/** A save visits every key, so a small index waits for this larger fraction, up to this multiple of `minRecords`. */
-const SMALL_INDEX_UNSAVED_FRACTION = 1 / 4;
-const SMALL_INDEX_UNSAVED_FACTOR = 2.5;
 /**
  * The saved index also contains records that have since been compacted. It may hold at most this many times the number
  * of existing records.
@@ -35,7 +32,7 @@ const MAX_SAVED_RECORDS_RATIO = 1.5;
  * A start loads appended versions more slowly, because they are out of order. From this multiple of `minRecords` on, a
  * growing index is therefore saved in full whenever its size passes a power of `FULL_SAVE_GROWTH`.
  */
-const LARGE_INDEX_FACTOR = 100;
+const LARGE_INDEX_FACTOR = 10;
 const FULL_SAVE_GROWTH = 1.25;
 /**
  * The delay before the next save, if the last save was aborted or a compaction has made the saved index obsolete.
@@ -52,7 +49,10 @@ export interface IndexSaverOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly stats?: NodeStats | undefined;
-  /** The minimum number of records for which the index is saved. With fewer, startup is fast without a saved index. */
+  /**
+   * The minimum number of records for which the index is saved. With fewer records, startup is fast without a saved
+   * index. Appending to the saved index requires at least a quarter of this number of new records.
+   */
   readonly minRecords: number;
   readonly knownDamage: KnownDamage;
   readonly onFailure: (error: unknown) => void;
@@ -133,8 +133,7 @@ export class IndexSaver {
     if (records < minRecords) return false;
     const needsCooldown = this.#lastOutcome === "aborted" || (isSavedIndexObsolete && this.#lastOutcome !== undefined);
     if (needsCooldown && clock.monotonicMs() < this.#lastSaveMs + COOLDOWN_MS) return false;
-    const minUnsaved = Math.min(records * SMALL_INDEX_UNSAVED_FRACTION, minRecords * SMALL_INDEX_UNSAVED_FACTOR);
-    return isSavedIndexObsolete || unsavedRecords >= Math.max(minUnsaved, records * MAX_UNSAVED_FRACTION);
+    return isSavedIndexObsolete || unsavedRecords >= Math.max(minRecords / 4, records * MAX_UNSAVED_FRACTION);
   }
 
   #start(): void {

@@ -129,20 +129,19 @@ function putKeys({ member }: Fixture, count: number, lease = 0n): void {
   for (let i = 0; i < count; i++) member.put(`k${String(i)}`, "", lease);
 }
 
-test("new records are appended to the saved index, once they are a quarter of it or 2.5 times the minimum", async () => {
-  const fixture = setUp(10);
+test("new records are appended to the saved index, one page per batch", async () => {
+  const fixture = setUp(100);
   const saved = new Map<number, string>();
   for (let i = 0; i < 200; i++) {
     fixture.member.put(`k${String(i)}`, "");
     const head = await runSaver(fixture);
     if (head) saved.set(head.revision, `${String(head.pages)} in place ${String(head.place)}`);
   }
-  const records = [10, 14, 19, 26, 35, 47, 63, 84, 109, 134, 159, 184];
-  expect([...saved]).toEqual(records.map((count, at) => [count + 1, `${at + 1} in place 0`]));
+  expect([...saved]).toEqual([101, 126, 151, 176, 201].map((revision, at) => [revision, `${at + 1} in place 0`]));
 });
 
 test("a large index that grows is saved in full after each quarter, so that a start loads most of it in order", async () => {
-  const fixture = setUp(1);
+  const fixture = setUp(10);
   const fullSaves: number[] = [];
   for (let keys = 1; keys <= 170; keys++) {
     fixture.member.put(`k${String(keys)}`, "");
@@ -150,7 +149,7 @@ test("a large index that grows is saved in full after each quarter, so that a st
     if (head?.pages === 1 && head.revision === keys + 1) fullSaves.push(keys);
   }
   // These are the first saves beyond 100, 125 and 156.25 records.
-  expect(fullSaves).toEqual([1, 103, 127, 157]);
+  expect(fullSaves).toEqual([10, 102, 126, 162]);
 });
 
 test("a key that a later page detaches from its lease has no lease after a restart", async () => {
@@ -250,7 +249,7 @@ test.each([
 });
 
 test("saved versions that have since been compacted do not count against the quota after a restart", async () => {
-  const fixture = setUp(12);
+  const fixture = setUp(100);
   const { member, store, flusher } = fixture;
   putKeys(fixture, 1000);
   for (let round = 0; round < 5; round++) {
