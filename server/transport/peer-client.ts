@@ -13,7 +13,7 @@ import { readMessage } from "./read-message.ts";
 /** A peer closes an idle connection after this time. */
 const PEER_IDLE_MS = 5000;
 /**
- * This client closes it earlier, so that no request is sent on a closing connection. The time must still exceed the
+ * This client closes an idle connection earlier, so that it sends no request on a closing one. The time must exceed the
  * 4 seconds between a member's polls of its peers, or each poll would cost a TLS handshake.
  */
 const IDLE_CONNECTION_MS = 4500;

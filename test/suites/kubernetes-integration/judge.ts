@@ -1,12 +1,12 @@
 /** What one run of a top-level Go test left behind. */
 export interface TestRun {
-  /** Whether the test program exited with 0, and each of its servers still answered at the end. */
+  /** Whether the test program exited with 0, and each of its servers responded at the end. */
   readonly isPassed: boolean;
   /** The outcome of the test and of each subtest that ended, by full name. */
   readonly cases: ReadonlyMap<string, CaseOutcome>;
   /** How many revisions the test wrote to the servers that it took from the PATH. */
   readonly writes: number;
-  /** How many of those servers no longer answered at the end. */
+  /** How many of those servers did not respond at the end. */
   readonly lostServers: number;
 }
 
