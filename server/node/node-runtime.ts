@@ -184,7 +184,7 @@ export class NodeRuntime {
 
   #tick(): void {
     this.#redirectIfImpaired();
-    if (this.#state.knownDamage.lastDamagedRevision > 0) this.#state.indexSaver.saveIfDue();
+    this.#state.indexSaver.tick();
   }
 
   /** Sends away the clients of the requests that are waiting, and have had no effect. */

@@ -26,8 +26,8 @@ export interface SavedIndexHeader {
 }
 
 /**
- * The key index is saved in the store only if there are at least this many records. Rebuilding the index from that many
- * records adds more than a second to startup.
+ * From this many records on, the saved key index is kept up to date. Rebuilding the index from that many records adds
+ * more than a second to startup.
  */
 export const MIN_RECORDS_TO_SAVE_INDEX = 200_000;
 

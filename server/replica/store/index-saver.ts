@@ -41,6 +41,11 @@ const FULL_SAVE_GROWTH = 1.25;
 const COOLDOWN_MS = 10_000;
 /** The same delay while the next start would meet an unreadable record. */
 const URGENT_COOLDOWN_MS = 1000;
+/**
+ * An index is small from this fraction of `minRecords` up to `minRecords`. A save visits every key, so saves that follow
+ * the writes would slow a fill. A small index is instead saved at this interval, if this fraction of it is unsaved.
+ */
+const SMALL_INDEX = { minFraction: 1 / 10, intervalMs: 30_000, unsavedFraction: 1 / 4 } as const;
 
 export interface IndexSaverOptions {
   readonly replica: Replica;
@@ -50,8 +55,8 @@ export interface IndexSaverOptions {
   readonly logger: Logger;
   readonly stats?: NodeStats | undefined;
   /**
-   * The minimum number of records for which the index is saved. With fewer records, startup is fast without a saved
-   * index. Appending to the saved index requires at least a quarter of this number of new records.
+   * The minimum number of records for which the saved index follows the writes. Appending to it requires at least a
+   * quarter of this number of new records.
    */
   readonly minRecords: number;
   readonly knownDamage: KnownDamage;
@@ -79,16 +84,27 @@ export class IndexSaver {
   #lastOutcome: Outcome | undefined;
   #lastSaveMs = -Infinity;
   #lastSaveForCompactionMs = -Infinity;
+  #lastSmallIndexCheckMs: number;
   /** Checks whether the compaction that waits for the save is urgent. */
   #isUrgent: (() => boolean) | undefined;
 
   constructor(options: IndexSaverOptions) {
     this.#options = options;
+    this.#lastSmallIndexCheckMs = options.clock.monotonicMs();
   }
 
-  /** Starts a save if one is due. Call it after applying entries, and regularly while a record is unreadable. */
+  /** Starts a save if one is due. Call it after applying entries. */
   saveIfDue(): void {
     if (!this.#running && !this.#isStopped && this.#isDue()) this.#start();
+  }
+
+  /** Starts the saves that depend on time: those of a small index, and those that an unreadable record requires. */
+  tick(): void {
+    const { clock, knownDamage } = this.#options;
+    if (knownDamage.lastDamagedRevision > 0) this.saveIfDue();
+    if (clock.monotonicMs() < this.#lastSmallIndexCheckMs + SMALL_INDEX.intervalMs) return;
+    this.#lastSmallIndexCheckMs = clock.monotonicMs();
+    if (!this.#running && !this.#isStopped && this.#isSmallIndexBehind()) this.#start();
   }
 
   /**
@@ -103,7 +119,7 @@ export class IndexSaver {
     this.#isUrgent = isUrgent;
     await this.#running;
     const { records, savedRevision, currentRevision } = replica.machine.mvcc;
-    const isWorthSaving = records >= minRecords || isDamaged;
+    const isWorthSaving = records >= minRecords * SMALL_INDEX.minFraction || isDamaged;
     if (isWorthSaving && savedRevision < currentRevision && !this.#running && !this.#isStopped) this.#start();
     await this.#running;
     this.#isUrgent = undefined;
@@ -134,6 +150,14 @@ export class IndexSaver {
     const needsCooldown = this.#lastOutcome === "aborted" || (isSavedIndexObsolete && this.#lastOutcome !== undefined);
     if (needsCooldown && clock.monotonicMs() < this.#lastSaveMs + COOLDOWN_MS) return false;
     return isSavedIndexObsolete || unsavedRecords >= Math.max(minRecords / 4, records * MAX_UNSAVED_FRACTION);
+  }
+
+  #isSmallIndexBehind(): boolean {
+    const { replica, minRecords } = this.#options;
+    const { unsavedRecords, records, isSavedIndexObsolete, compactionJobs } = replica.machine.mvcc;
+    if (compactionJobs.length > 0 || records >= minRecords || records < minRecords * SMALL_INDEX.minFraction)
+      return false;
+    return isSavedIndexObsolete || unsavedRecords >= records * SMALL_INDEX.unsavedFraction;
   }
 
   #start(): void {

@@ -157,14 +157,14 @@ test.each([
 
 test("a start after a compaction finds a usable saved index, unless the store is too small for one", async () => {
   const { records } = setUp().replica.machine.mvcc;
-  for (const minRecords of [records, records + 1]) {
+  for (const minRecords of [10 * records, 10 * records + 1]) {
     const { replica, flusher, compactor, runIterations } = setUp(minRecords);
     replica.machine.mvcc.scheduleCompaction(50);
     compactor.start();
     await runIterations();
     await flusher.flush();
     expect(replica.machine.mvcc.compactionJobs).toEqual([]);
-    expect((await usableSavedIndex(replica.store)) !== undefined).toBe(minRecords === records);
+    expect((await usableSavedIndex(replica.store)) !== undefined).toBe(minRecords === 10 * records);
   }
 });
 

@@ -140,6 +140,26 @@ test("new records are appended to the saved index, one page per batch", async ()
   expect([...saved]).toEqual([101, 126, 151, 176, 201].map((revision, at) => [revision, `${at + 1} in place 0`]));
 });
 
+test.each([
+  { keys: [9], savedAt: [undefined] },
+  { keys: [10], savedAt: [11] },
+  { keys: [30, 9], savedAt: [31, 31] },
+  { keys: [30, 10], savedAt: [31, 41] },
+])("a small index is saved every 30 s if a quarter is unsaved: $keys new records", async ({ keys, savedAt }) => {
+  const fixture = setUp(100);
+  const tickAfter = async (ms: number): Promise<number | undefined> => {
+    fixture.clock.advance(ms);
+    fixture.saver.tick();
+    return (await runSaver(fixture))?.revision;
+  };
+  for (const [at, count] of keys.entries()) {
+    putKeys(fixture, count);
+    // Each run of the saver takes 15 s.
+    expect(await tickAfter(at === 0 ? 29_999 : 14_999)).toBe(savedAt[at - 1]);
+    expect(await tickAfter(0)).toBe(savedAt[at]);
+  }
+});
+
 test("a large index that grows is saved in full after each quarter, so that a start loads most of it in order", async () => {
   const fixture = setUp(10);
   const fullSaves: number[] = [];
