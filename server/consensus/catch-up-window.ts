@@ -2,7 +2,7 @@ import { must } from "../base/assert.ts";
 import { Fifo } from "../base/fifo.ts";
 import type { Index } from "../base/ids.ts";
 import type { Message } from "../proto/raft-message.ts";
-import { payloadSize } from "../raft/limit-entries.ts";
+import { payloadSize } from "../proto/payload-size.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 
 /** The size of the window. It is full when the committed but unapplied entries reach this size. */

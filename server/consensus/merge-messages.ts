@@ -1,5 +1,5 @@
 import { MessageType, type Message } from "../proto/raft-message.ts";
-import { payloadSize } from "../raft/limit-entries.ts";
+import { payloadSize } from "../proto/payload-size.ts";
 
 /** Appends are merged up to this many bytes of entries. Above that, the overhead of another message is negligible. */
 const MAX_MERGED_BYTES = 64 * 1024;

@@ -1,7 +1,8 @@
 import type { Index } from "../base/ids.ts";
 import type { Entry, Snapshot } from "../proto/raft-message.ts";
 import { leaveJointEntry } from "./conf-change.ts";
-import { entriesSize, payloadSize } from "./limit-entries.ts";
+import { payloadSize } from "../proto/payload-size.ts";
+import { entriesSize } from "./limit-entries.ts";
 import { reduceUncommittedSize } from "./leader-log.ts";
 import { propose } from "./proposal.ts";
 import type { RaftState } from "./raft-state.ts";

@@ -5,7 +5,7 @@ import type { Entry } from "../proto/raft-message.ts";
 import { leaveJointEntry } from "./conf-change.ts";
 import { isJoint } from "./configuration.ts";
 import { acceptsAnnouncements } from "./early-commit.ts";
-import { payloadSize } from "./limit-entries.ts";
+import { payloadSize } from "../proto/payload-size.ts";
 import { send } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
 import type { RaftState } from "./raft-state.ts";

@@ -11,7 +11,7 @@ import { fixedLookup, type PodAddresses } from "./pod-addresses.ts";
 import { readMessage } from "./read-message.ts";
 
 /** A peer closes an idle connection after this time. */
-const PEER_IDLE_MS = 5000;
+export const PEER_IDLE_MS = 5000;
 /**
  * This client closes an idle connection earlier, so that it sends no request on a closing one. The time must exceed the
  * 4 seconds between a member's polls of its peers, or each poll would cost a TLS handshake.

@@ -26,6 +26,7 @@ import {
 } from "./peer-paths.ts";
 import type { PeerCaller } from "../ports/peer-handlers.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
+import { PEER_IDLE_MS } from "./peer-client.ts";
 import { RaftHttp } from "./raft-http.ts";
 
 /** The size limit for the body of a lease request or another small request. */
@@ -39,7 +40,7 @@ const PROMOTE_PREFIX = "/members/promote/";
 export const PEER_SERVER_OPTIONS: ServerOptions = {
   requestTimeout: 0,
   headersTimeout: 10_000,
-  keepAliveTimeout: 5000,
+  keepAliveTimeout: PEER_IDLE_MS,
   noDelay: true,
 };
 

@@ -1,3 +1,4 @@
+import { payloadSize } from "../../proto/payload-size.ts";
 import type { Index } from "../../base/ids.ts";
 import type { AppliedIndex } from "../applied-index.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
@@ -48,7 +49,7 @@ export class LocalSnapshotter {
 
   /** Counts the bytes of entries that are about to be applied. */
   onCommitted(entries: readonly Entry[]): void {
-    const bytes = entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
+    const bytes = payloadSize(entries);
     this.#bytesSinceSnapshot += bytes;
     this.#bytesSinceTrim += bytes;
     if (this.#bytesSinceSnapshot >= Math.min(this.#options.logBytes, MAX_BYTES_SINCE_SNAPSHOT)) this.force();
