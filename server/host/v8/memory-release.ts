@@ -1,3 +1,4 @@
+import { getHeapStatistics } from "node:v8";
 import { loadMallocTrim } from "../malloc-trim.ts";
 import { anonymousBytes } from "./anonymous-memory.ts";
 import { tryStartCollection } from "./major-collection.ts";
@@ -11,10 +12,17 @@ const MIN_GROWTH_SHARE = 1 / 4;
 const MIN_INTERVAL_MS = 15_000;
 /** Memory also becomes garbage without any growth, for example when clients leave. */
 const MAX_INTERVAL_MS = 240_000;
+/**
+ * A trim blocks the event loop for up to 0.3 ms for each MiB that it returns, and glibc cannot trim in parts. A process
+ * with more memory outside V8 therefore keeps its freed blocks, and reuses them.
+ */
+const MAX_TRIMMED_BYTES = 384 * 1024 * 1024;
 
 /** What a `MemoryRelease` needs from the process. */
 export interface ReleaseHost {
   readonly usedBytes: () => number;
+  /** The part of the used memory that is V8's heap, or buffers. */
+  readonly v8Bytes: () => number;
   /** Starts a major collection that runs beside the requests. Returns false if V8 cannot do that. */
   readonly startCollection: () => boolean;
   /** Returns freed memory to the kernel. */
@@ -38,13 +46,13 @@ export class MemoryRelease {
 
   /** Call it every few seconds, with the event loop's utilization since the last call. */
   poll(nowMs: number, utilization: number): void {
-    const { usedBytes, startCollection: start, trim } = this.#host;
+    const { usedBytes, v8Bytes, startCollection: start, trim } = this.#host;
     const bytes = usedBytes();
     this.#lowestBytes = Math.min(this.#lowestBytes, bytes);
     if (utilization >= MAX_UTILIZATION) return;
     // V8 frees the buffers in the background after the collection, so the trim waits for a later poll.
     if (this.#state === "collected") {
-      trim();
+      if (bytes - v8Bytes() <= MAX_TRIMMED_BYTES) trim();
       [this.#state, this.#lowestBytes] = ["waiting", usedBytes()];
     } else if (this.#isDue(nowMs, bytes)) {
       [this.#state, this.#lastMs] = [start() ? "collecting" : "collected", nowMs];
@@ -67,6 +75,10 @@ export function processMemoryRelease(): MemoryRelease {
   let trim: (() => void) | undefined;
   return new MemoryRelease({
     usedBytes: () => anonymousBytes() ?? 0,
+    v8Bytes: () => {
+      const { total_physical_size: heapBytes, external_memory: bufferBytes } = getHeapStatistics();
+      return heapBytes + bufferBytes;
+    },
     startCollection: tryStartCollection,
     trim: () => (trim ??= loadMallocTrim())?.(),
   });

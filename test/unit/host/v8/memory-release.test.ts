@@ -10,6 +10,7 @@ function setUp(mib, trimmedMib = mib, canCollect = true) {
   const state = { mib, calls: [] };
   const release = new MemoryRelease({
     usedBytes: () => state.mib * MIB,
+    v8Bytes: () => 50 * MIB,
     startCollection: () => canCollect && state.calls.push("collect") > 0,
     trim: () => {
       state.calls.push("trim");
@@ -50,6 +51,14 @@ test("a trim follows the release's own collection, once the process is quiet", (
 test("a process that cannot collect beside its requests only trims", () => {
   const { poll } = setUp(60, 60, false);
   expect([poll(15_000, 100), poll(17_000)]).toEqual([[], ["trim"]]);
+});
+
+test.each([
+  { mib: 434, calls: ["trim"] },
+  { mib: 435, calls: [] },
+])("no trim is so large that it would delay heartbeats: $mib MiB", ({ mib, calls }) => {
+  const { poll } = setUp(60, 60, false);
+  expect([poll(15_000, mib), poll(17_000), poll(19_000)]).toEqual([[], calls, []]);
 });
 
 test("memory that a release could not free causes no further one", () => {
