@@ -184,7 +184,7 @@ export class NodeRuntime {
 
   #tick(): void {
     this.#redirectIfImpaired();
-    this.#state.indexSaver.tick();
+    if (this.#state.knownDamage.lastDamagedRevision > 0) this.#state.indexSaver.saveIfDue();
   }
 
   /** Sends away the clients of the requests that are waiting, and have had no effect. */

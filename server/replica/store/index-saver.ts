@@ -43,9 +43,10 @@ const COOLDOWN_MS = 10_000;
 const URGENT_COOLDOWN_MS = 1000;
 /**
  * An index is small from this fraction of `minRecords` up to `minRecords`. A save visits every key, so saves that follow
- * the writes would slow a fill. A small index is instead saved at this interval, if this fraction of it is unsaved.
+ * the writes would slow a fill. A small index is saved only before a compaction, and with a delay that is just shorter
+ * than the five minutes between the compactions of Kubernetes.
  */
-const SMALL_INDEX = { minFraction: 1 / 10, intervalMs: 30_000, unsavedFraction: 1 / 4 } as const;
+const SMALL_INDEX = { minFraction: 1 / 10, cooldownMs: 240_000 } as const;
 
 export interface IndexSaverOptions {
   readonly replica: Replica;
@@ -84,27 +85,16 @@ export class IndexSaver {
   #lastOutcome: Outcome | undefined;
   #lastSaveMs = -Infinity;
   #lastSaveForCompactionMs = -Infinity;
-  #lastSmallIndexCheckMs: number;
   /** Checks whether the compaction that waits for the save is urgent. */
   #isUrgent: (() => boolean) | undefined;
 
   constructor(options: IndexSaverOptions) {
     this.#options = options;
-    this.#lastSmallIndexCheckMs = options.clock.monotonicMs();
   }
 
-  /** Starts a save if one is due. Call it after applying entries. */
+  /** Starts a save if one is due. Call it after applying entries, and regularly while a record is unreadable. */
   saveIfDue(): void {
     if (!this.#running && !this.#isStopped && this.#isDue()) this.#start();
-  }
-
-  /** Starts the saves that depend on time: those of a small index, and those that an unreadable record requires. */
-  tick(): void {
-    const { clock, knownDamage } = this.#options;
-    if (knownDamage.lastDamagedRevision > 0) this.saveIfDue();
-    if (clock.monotonicMs() < this.#lastSmallIndexCheckMs + SMALL_INDEX.intervalMs) return;
-    this.#lastSmallIndexCheckMs = clock.monotonicMs();
-    if (!this.#running && !this.#isStopped && this.#isSmallIndexBehind()) this.#start();
   }
 
   /**
@@ -115,7 +105,8 @@ export class IndexSaver {
   async saveBeforeCompaction(isUrgent: () => boolean): Promise<void> {
     const { replica, clock, minRecords, knownDamage } = this.#options;
     const isDamaged = knownDamage.lastDamagedRevision > 0;
-    if (!isDamaged && clock.monotonicMs() < this.#lastSaveForCompactionMs + COOLDOWN_MS) return;
+    const cooldownMs = replica.machine.mvcc.records < minRecords ? SMALL_INDEX.cooldownMs : COOLDOWN_MS;
+    if (!isDamaged && clock.monotonicMs() < this.#lastSaveForCompactionMs + cooldownMs) return;
     this.#isUrgent = isUrgent;
     await this.#running;
     const { records, savedRevision, currentRevision } = replica.machine.mvcc;
@@ -150,14 +141,6 @@ export class IndexSaver {
     const needsCooldown = this.#lastOutcome === "aborted" || (isSavedIndexObsolete && this.#lastOutcome !== undefined);
     if (needsCooldown && clock.monotonicMs() < this.#lastSaveMs + COOLDOWN_MS) return false;
     return isSavedIndexObsolete || unsavedRecords >= Math.max(minRecords / 4, records * MAX_UNSAVED_FRACTION);
-  }
-
-  #isSmallIndexBehind(): boolean {
-    const { replica, minRecords } = this.#options;
-    const { unsavedRecords, records, isSavedIndexObsolete, compactionJobs } = replica.machine.mvcc;
-    if (compactionJobs.length > 0 || records >= minRecords || records < minRecords * SMALL_INDEX.minFraction)
-      return false;
-    return isSavedIndexObsolete || unsavedRecords >= records * SMALL_INDEX.unsavedFraction;
   }
 
   #start(): void {

@@ -141,24 +141,23 @@ test("new records are appended to the saved index, one page per batch", async ()
 });
 
 test.each([
-  { keys: [9], savedAt: [undefined] },
-  { keys: [10], savedAt: [11] },
-  { keys: [30, 9], savedAt: [31, 31] },
-  { keys: [30, 10], savedAt: [31, 41] },
-])("a small index is saved every 30 s if a quarter is unsaved: $keys new records", async ({ keys, savedAt }) => {
-  const fixture = setUp(100);
-  const tickAfter = async (ms: number): Promise<number | undefined> => {
-    fixture.clock.advance(ms);
-    fixture.saver.tick();
-    return (await runSaver(fixture))?.revision;
-  };
-  for (const [at, count] of keys.entries()) {
-    putKeys(fixture, count);
-    // Each run of the saver takes 15 s.
-    expect(await tickAfter(at === 0 ? 29_999 : 14_999)).toBe(savedAt[at - 1]);
-    expect(await tickAfter(0)).toBe(savedAt[at]);
-  }
-});
+  { minRecords: 100, afterMs: 239_999, revision: 31 },
+  { minRecords: 100, afterMs: 240_000, revision: 61 },
+  { minRecords: 30, afterMs: 9999, revision: 31 },
+  { minRecords: 30, afterMs: 10_000, revision: 61 },
+])(
+  "a small index is saved before fewer compactions: $minRecords, $afterMs ms",
+  async ({ minRecords, afterMs, revision }) => {
+    const fixture = setUp(minRecords);
+    for (const pauseMs of [0, afterMs]) {
+      putKeys(fixture, 30);
+      fixture.clock.advance(pauseMs);
+      const saved = fixture.saver.saveBeforeCompaction(() => true).then(() => true);
+      while (!(await Promise.race([saved, new Promise(setImmediate)]))) fixture.clock.advance(0);
+    }
+    expect((await readSavedIndexHeader(fixture.store))?.revision).toBe(revision);
+  },
+);
 
 test("a large index that grows is saved in full after each quarter, so that a start loads most of it in order", async () => {
   const fixture = setUp(10);
