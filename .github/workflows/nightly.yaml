@@ -78,7 +78,7 @@ jobs:
           sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" npm run verify -- programs "${steps[@]}"
       # tools/verify/save-durations.ts reads these files.
       - if: ${{ always() }}
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: results-${{ strategy.job-index }}-${{ github.run_attempt }}
           path: ~/.cache/kvorum/step-results.jsonl

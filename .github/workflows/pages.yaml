@@ -33,7 +33,7 @@ jobs:
       # The site's path is the repository's name, or empty under a custom domain.
       - id: pages
         if: github.ref == 'refs/heads/main'
-        uses: actions/configure-pages@v5
+        uses: actions/configure-pages@v6
       - run: npm ci
       # The runner has Chromium.
       - name: Build and test the site
@@ -41,12 +41,12 @@ jobs:
           BASE_PATH: ${{ steps.pages.outputs.base_path }}
         run: npm run verify -- site --base "$BASE_PATH/"
       - if: ${{ !cancelled() }}
-        uses: actions/upload-artifact@v5
+        uses: actions/upload-artifact@v6
         with:
           name: screenshots
           path: tools/site/dist/screenshots
       - if: github.ref == 'refs/heads/main'
-        uses: actions/upload-pages-artifact@v4
+        uses: actions/upload-pages-artifact@v5
         with:
           path: tools/site/dist/site
 
@@ -64,4 +64,4 @@ jobs:
       url: ${{ steps.deployment.outputs.page_url }}
     steps:
       - id: deployment
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5

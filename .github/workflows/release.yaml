@@ -34,7 +34,7 @@ jobs:
         run: |
           sudo env "PATH=$PATH" npm run release -- --repository "$GITHUB_REPOSITORY" --image "${IMAGE,,}" --charts "${CHARTS,,}" \
             ${TAG:+--tag "$TAG"}
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         with:
           name: release
           path: release/
@@ -74,7 +74,7 @@ jobs:
         with:
           sparse-checkout: tools/release
           persist-credentials: false
-      - uses: actions/download-artifact@v6
+      - uses: actions/download-artifact@v7
         with:
           name: release
           path: release
