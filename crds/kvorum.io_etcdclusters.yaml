@@ -129,7 +129,7 @@ spec:
                       minimum: 0
                     valueFiles:
                       type: boolean
-                      description: Whether the members keep large values in value files, which older releases cannot open. A change restarts the members one at a time. With false, only new volumes have no value files. If unset, an existing cluster keeps its setting, and a new cluster gets value files unless it pins its image.
+                      description: Whether the members keep large values in value files, which release 99b85943 and earlier ones cannot open. A change restarts the members one at a time. With false, only new volumes have no value files. If unset, an existing cluster keeps its setting, and a new cluster gets value files unless it pins its image.
                     autoGrow:
                       type: object
                       description: Expands the volumes by half when the database reaches 80% of its quota, and keeps the quota at half of the volume. Each growth restarts the members one at a time. The StorageClass must allow expansion.
@@ -2671,7 +2671,7 @@ spec:
                     lagRevisions:
                       type: integer
                       format: int64
-                      description: How many revisions the standby's newest member was behind. Absent unless members of both sites respond, and if their histories differ.
+                      description: How many revisions the standby's newest member was behind the primary. Absent if no member of one site responds, or if the standby is not behind and is not known to share the primary's history.
                     lastSyncTime:
                       type: string
                       format: date-time

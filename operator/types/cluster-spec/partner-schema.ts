@@ -55,7 +55,7 @@ export const PARTNER_STATUS = {
     },
     switchovers: int32("The highest number that a switchover has used."),
     lagRevisions: int64(
-      "How many revisions the standby's newest member was behind. Absent unless members of both sites respond, and if their histories differ.",
+      "How many revisions the standby's newest member was behind the primary. Absent if no member of one site responds, or if the standby is not behind and is not known to share the primary's history.",
     ),
     lastSyncTime: time("A member of the standby has received every write that was acknowledged before this time."),
   },

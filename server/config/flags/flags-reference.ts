@@ -21,7 +21,7 @@ value only after \`=\`, as in \`--pre-vote=false\`. If a flag is repeated, the l
 there and on the command line, the server refuses to start.
 
 **Configuration file.** \`--config-file\` or \`ETCD_CONFIG_FILE\` names a YAML or JSON file. The server then ignores all other flags
-and environment variables. The keys of the file are the flag names, with these exceptions:
+and environment variables, apart from \`--compatibility\`, \`--convert-etcd-data\` and \`--check-data-dir\`. The keys of the file are the flag names, with these exceptions:
 
 - TLS settings go under \`client-transport-security\` and \`peer-transport-security\`, without the \`peer-\` prefix.
 - Settings for v3 discovery go under \`discovery-config\`, which has the keys \`token\` and \`client\`. \`client\` contains \`endpoints\`,

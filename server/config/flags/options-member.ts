@@ -179,8 +179,8 @@ export const MEMBER_OPTIONS = [
     status: "works",
     help:
       'Whether the store keeps large values in value files, which is format 2 of the data directory. "auto" uses ' +
-      'them in a new data directory. "on" also enables them in an existing one, which older releases then cannot ' +
-      'open. "off" gives a new data directory format 1.',
+      'them in a new data directory. "on" also enables them in an existing one, which release 99b85943 and earlier ones ' +
+      'then cannot open. "off" gives a new data directory format 1.',
   },
   {
     name: "convert-etcd-data",
@@ -307,6 +307,6 @@ export const MEMBER_OPTIONS = [
     kind: "uint32",
     default: "0",
     status: "ignored",
-    help: "Number of threads for client connections. Kvorum serves all connections on its main thread.",
+    help: "Number of threads for client connections. Use --io-threads instead.",
   },
 ] as const satisfies readonly Option[];
