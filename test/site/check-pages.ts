@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { siteContent } from "../../tools/site/site-content.ts";
 import { manualPages } from "../support/docs/manual.ts";
 import type { Verdicts } from "../support/harness/verdicts.ts";
@@ -31,6 +32,11 @@ export async function checkPages(browser: SiteBrowser, verdicts: Verdicts): Prom
     "no page is wider than a phone",
     pagesWhere(({ width }) => width > PHONE.width),
   );
+  const fields = shown.get(browser.urlOf("docs/reference/etcdcluster.md"))!.descriptionEdges;
+  verdicts.check(
+    fields.length > 100 && Math.max(...fields) <= PHONE.width,
+    `a phone shows the ${fields.length} descriptions of EtcdCluster without scrolling sideways`,
+  );
   expectNone(
     "every picture loads",
     pagesWhere(({ brokenPictures }) => brokenPictures > 0),
@@ -42,6 +48,12 @@ export async function checkPages(browser: SiteBrowser, verdicts: Verdicts): Prom
   expectNone(
     `the headings of ${sources.length} pages have GitHub's anchors`,
     sourcesWhere(({ anchors }, { headings }) => anchors.join() !== headings.join()),
+  );
+  expectNone(
+    "every warning of data loss is a callout",
+    sourcesWhere(
+      ({ path }, { callouts }) => readFileSync(path, "utf8").split("> [!CAUTION]\n").length - 1 !== callouts,
+    ),
   );
   expectNone(
     "every Mermaid block is drawn",
@@ -79,6 +91,11 @@ function inspectPage() {
     ids: Array.from(document.querySelectorAll("[id]"), ({ id }) => id),
     headings: Array.from(document.querySelectorAll(".vp-doc :is(h1, h2, h3, h4, h5, h6)"), ({ id }) => id),
     width: document.documentElement.scrollWidth,
+    descriptionEdges: Array.from(
+      document.querySelectorAll("td[data-heading=Description]"),
+      (cell) => cell.getBoundingClientRect().right,
+    ),
+    callouts: document.querySelectorAll(".vp-doc .github-alert").length,
     brokenPictures: [...document.images].filter(({ naturalWidth }) => naturalWidth === 0).length,
     diagrams: [...document.querySelectorAll(".diagram > svg")].filter(({ clientHeight }) => clientHeight > 0).length,
   };

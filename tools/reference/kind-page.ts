@@ -1,3 +1,5 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { API_VERSION, type KindDefinition } from "../../operator/types/kind.ts";
 import type { Schema } from "../../operator/types/schema/schema.ts";
 import { code, GENERATED_NOTE, prose, table } from "./markdown.ts";
@@ -14,14 +16,31 @@ export function kindPage(definition: KindDefinition): string {
     `# ${kind}`,
     GENERATED_NOTE,
     `${prose(schema.description ?? "")} The [index](README.md#how-to-read-the-tables) explains the tables.`,
-    namesTable(definition),
-    ...ruleList(ruleMessages(schema).map(prose)),
+    ...(kind === "EtcdCluster" ? clusterIntroduction() : []),
     ...Object.entries(schema.properties ?? {}).flatMap(([path, part]) =>
       partSections({ kind, path, schema: part, isRequired: false }),
     ),
+    "## The whole object",
+    namesTable(definition),
+    ...ruleList(ruleMessages(schema).map(prose)),
     "## Columns of kubectl get",
     table(["Column", "Source"], columnRows),
   ].join("\n\n");
+}
+
+/** Shows the fields that most users set, before the tables of all fields. */
+function clusterIntroduction(): readonly string[] {
+  const example = readFileSync(join(import.meta.dirname, "cluster-example.yaml"), "utf8");
+  return [
+    "## Common fields",
+    `\`\`\`yaml\n${example}\`\`\``,
+    `Most clusters set only \`replicas\` and these: ${specLinks("resources", "storage", "server", "scheduling", "tls")}.`,
+    `Next come ${specLinks("autoReplace", "access", "service", "limits")}. [The production checklist](../production.md) explains the choices.`,
+  ];
+}
+
+function specLinks(...names: readonly string[]): string {
+  return names.map((name) => `[${code(name)}](#spec${name.toLowerCase()})`).join(", ");
 }
 
 function namesTable({ plural, shortNames, hasStatus, scale }: KindDefinition): string {
