@@ -7,6 +7,7 @@ import { generateCrds } from "./generate/generate-crds.ts";
 import { drawCharts } from "./pictures/draw-charts.ts";
 import { generateReference } from "./reference/generate-reference.ts";
 import { repositoryRoot } from "./repository-root.ts";
+import { writeSections } from "./sections/write-sections.ts";
 import { terminalPicture } from "./generate/terminal-picture.ts";
 
 /** `npm run generate`: writes all generated files of this repository. A test fails if one is out of date. */
@@ -23,5 +24,6 @@ mkdirSync(join(target, "charts/kvorum/files"), { recursive: true });
 writeFileSync(join(target, "charts/kvorum/files/dashboard.json"), dashboardJson());
 await generateCrds(target);
 await generateReference(target);
+await writeSections(target);
 // `npm test` generates into another folder, and must not install the library that draws. `npm run check` covers the charts.
 if (target === repositoryRoot) await drawCharts();

@@ -26,7 +26,8 @@ import { ChildProcessError, PluginError } from "./plugin-error.ts";
 import { requireTextArguments } from "./require-text-arguments.ts";
 import { Session, type OpenSession, type Streams } from "./session.ts";
 
-const COMMANDS = [
+/** Each function adds one subcommand. */
+export const COMMANDS = [
   addStatus,
   addEtcdctl,
   addBackup,

@@ -14,11 +14,16 @@ export async function checkNavigation(browser: SiteBrowser, verdicts: Verdicts):
     cards.join() === WAYS_IN.map((path) => browser.urlOf(path)).join(),
     "the first page shows the three ways in",
   );
+  const parts = [".vp-doc img[src*=demo]", ".vp-doc img[alt^='Failed calls']", "#why-choose-it", "#limits"];
+  const counts = await Promise.all(parts.map((selector) => tab.locator(selector).count()));
+  verdicts.check(
+    counts.every((count) => count === 1),
+    "the first page has the recording, a chart, the reasons and the limits",
+  );
 
   await tab.getByRole("button", { name: "Menu" }).click();
   const menu = tab.locator(".VPSidebar");
   await menu.getByRole("heading", { name: "Recover", exact: true }).click();
-  await menu.getByRole("heading", { name: "With the operator" }).filter({ visible: true }).click();
   await screenshot(tab, "menu-phone");
   await menu.getByRole("link", { name: "Runbooks" }).click();
   await tab.locator(".vp-doc").getByRole("link", { name: "QuorumLost" }).click();

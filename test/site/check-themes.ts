@@ -1,5 +1,5 @@
 import { posix } from "node:path";
-import { INDEX_PAGE } from "../../tools/site/page-paths.ts";
+import { FIRST_PAGE } from "../../tools/site/page-paths.ts";
 import { manualPages } from "../support/docs/manual.ts";
 import type { Verdicts } from "../support/harness/verdicts.ts";
 import { DESKTOP, PHONE, screenshot, visit, type SiteBrowser } from "./site-browser.ts";
@@ -23,7 +23,7 @@ export async function checkThemes(browser: SiteBrowser, verdicts: Verdicts): Pro
       const png = await screenshot(subject, `${name}-${device}-${theme}`);
       if ((await brightness(tab, png)) < MIDDLE !== (theme === "dark")) wrong.push(name);
     };
-    await visit(tab, browser.urlOf(INDEX_PAGE));
+    await visit(tab, browser.urlOf(FIRST_PAGE));
     await inspect(tab, "first-page");
     let pictures = 0;
     for (const { path } of illustrated) {

@@ -16,9 +16,10 @@ const links = pages.flatMap((page) =>
 
 const indexPageFor = (path) => {
   if (path === "docs/README.md") return "README.md";
+  if (path === "docs/contents.md") return "docs/README.md";
   if (path.startsWith("docs/performance/")) return "docs/performance.md";
   const folder = /^docs\/(runbooks|reference)\/(?!README)/.exec(path)?.[1];
-  return folder === undefined ? "docs/README.md" : `docs/${folder}/README.md`;
+  return folder === undefined ? "docs/contents.md" : `docs/${folder}/README.md`;
 };
 const isBroken = ({ path, anchor }) =>
   !existsSync(path) || (anchor !== undefined && anchors.get(path)?.includes(anchor) !== true);
@@ -28,7 +29,7 @@ test("every link in the docs leads to an existing file and heading", () => {
   expect(links.filter(isBroken).map(({ from, link }) => `${from}: ${link}`)).toEqual([]);
 });
 
-test("docs/README.md links to every page, or to the index of its folder", () => {
+test("docs/contents.md links to every page, or to the index of its folder", () => {
   const unlisted = pages
     .map((page) => page.path)
     .filter((path) => path.startsWith("docs/"))

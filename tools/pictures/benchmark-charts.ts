@@ -1,21 +1,17 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { repositoryRoot } from "../repository-root.ts";
 import type { Bar, BarChart, BarPair } from "./bar-chart-spec.ts";
-import { figureText, reportRows, type ReportRow } from "./stored-report.ts";
+import { FAULT_CLIENTS, MAIN_FAULTS } from "./main-faults.ts";
+import { figureText, storedRows, type ReportRow } from "./stored-report.ts";
 
-const FAULT_CLIENT = "etcd's Go client with all three endpoints";
-const STEADY_REPORTS = ["steady-one-three", "steady-zones", "steady-regions"];
+const FAULT_CLIENT = FAULT_CLIENTS.balanced;
+const STEADY_REPORTS = ["steady-one-three", "steady-zones", "steady-regions", "steady-lists"];
 const PRODUCTION_REPORT = "production-100000x1024";
 
 /** Returns the manual's charts by their paths. Each has every row of its figure, whichever server is ahead in it. */
 export function benchmarkCharts(): ReadonlyMap<string, BarChart> {
   const charts = {
     "failed-calls": faultChart("Failed calls when one of three members fails", failedCalls),
-    "write-gap": faultChart("Longest gap between writes in a fault, s", (row) => bar(row, "longest write gap, s")),
     "latency-median": steadyChart("Median time of a Kubernetes update, ms", "update, median ms"),
     "latency-p99": steadyChart("p99 time of a Kubernetes update, ms", "update, p99 ms"),
-    "latency-lists": steadyChart("Median time of a namespace list, ms", "namespace list, median ms"),
     rates: productionChart("Calls per second, warm", "Longer", "per second, warm"),
     "cpu-per-call": productionChart("The server's CPU time per call, µs", "Shorter", "server CPU per operation, µs"),
   };
@@ -24,16 +20,20 @@ export function benchmarkCharts(): ReadonlyMap<string, BarChart> {
 
 function faultChart(title: string, barOf: (row: ReportRow) => Bar): BarChart {
   const rows = storedRows("faults").filter(({ section }) => section === FAULT_CLIENT);
-  const pairs = [...Map.groupBy(rows, ({ subject }) => subject)].map(([name, servers]) => {
+  const pairs = MAIN_FAULTS.map((name) => {
     const serverBar = (server: string): Bar => {
-      const row = servers.find(({ cells }) => cells["Server"] === server);
+      const row = rows.find(({ subject, cells }) => subject === name && cells["Server"] === server);
       if (row === undefined) throw new Error(`the fault "${name}" has no row for ${server}`);
       return barOf(row);
     };
     return { name, Kvorum: serverBar("Kvorum"), etcd: serverBar("etcd") };
   });
-  if (pairs.length === 0) throw new Error(`the report of the faults has no table "${FAULT_CLIENT}"`);
-  return { title, notes: [`${FAULT_CLIENT}. Shorter is better.`], scale: "shared", pairs };
+  return {
+    title,
+    notes: ["etcd's Go client with one endpoint, a load balancer. Shorter is better."],
+    scale: "shared",
+    pairs,
+  };
 }
 
 function failedCalls(row: ReportRow): Bar {
@@ -66,8 +66,4 @@ function figurePairs(reports: readonly string[], figure: string): readonly BarPa
 function bar(row: ReportRow, column: string): Bar {
   const label = figureText(row, column);
   return { value: Number(label.replaceAll(",", "")), label };
-}
-
-function storedRows(report: string): readonly ReportRow[] {
-  return reportRows(readFileSync(join(repositoryRoot, `test/bench/results/${report}.md`), "utf8"));
 }

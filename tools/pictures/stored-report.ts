@@ -1,4 +1,7 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { marked, type Tokens } from "marked";
+import { repositoryRoot } from "../repository-root.ts";
 
 /** One row of a report's table. */
 export interface ReportRow {
@@ -33,4 +36,14 @@ export function figureText({ subject, cells }: ReportRow, column: string): strin
   const text = /^\d[\d,]*(?:\.\d+)?(?= |$)/.exec(cells[column] ?? "")?.[0];
   if (text === undefined) throw new Error(`the row "${subject}" has no figure in the column "${column}"`);
   return text;
+}
+
+const storedReports = new Map<string, readonly ReportRow[]>();
+
+/** Returns the rows of a report in test/bench/results, by its name without `.md`. */
+export function storedRows(report: string): readonly ReportRow[] {
+  const path = join(repositoryRoot, `test/bench/results/${report}.md`);
+  const rows = storedReports.get(report) ?? reportRows(readFileSync(path, "utf8"));
+  storedReports.set(report, rows);
+  return rows;
 }

@@ -5,7 +5,7 @@ import { repositoryRoot } from "../repository-root.ts";
 import { buildFolder, stagedPagesFolder } from "./build-folders.ts";
 import { siteFolder, siteProgram } from "./install.ts";
 import { navigation } from "./navigation.ts";
-import { INDEX_PAGE, sitePath } from "./page-paths.ts";
+import { FIRST_PAGE, sitePath } from "./page-paths.ts";
 import { siteContent } from "./site-content.ts";
 
 /** Builds the site with VitePress, for the URL path `base`. */
@@ -18,7 +18,7 @@ export function buildSite(base: string): void {
     const frontMatter = {
       source: path,
       search: isSearched(path),
-      ...(path === INDEX_PAGE && { pageClass: "ways-in" }),
+      ...(path === FIRST_PAGE && { pageClass: "ways-in" }),
     };
     writeFileSync(file, `---\n${JSON.stringify(frontMatter)}\n---\n${markdown}`);
   }

@@ -1,5 +1,5 @@
 import { marked, type Token, type Tokens } from "marked";
-import { INDEX_PAGE, linkTarget } from "./page-paths.ts";
+import { FIRST_PAGE, INDEX_PAGE, linkTarget } from "./page-paths.ts";
 
 /** A group of the navigation, or a page. */
 export interface NavigationItem {
@@ -12,7 +12,7 @@ export interface NavigationItem {
 type PageItem = Required<NavigationItem>;
 
 /**
- * Derives the navigation from docs/README.md. A `##` heading is a group and a `###` heading a part of it. The first link
+ * Derives the navigation from docs/contents.md. A `##` heading is a group and a `###` heading a part of it. The first link
  * of each table row is one of its pages. Throws if a page of the manual would be missing.
  */
 export function navigation(pages: ReadonlyMap<string, string>): readonly NavigationItem[] {
@@ -34,7 +34,7 @@ export function navigation(pages: ReadonlyMap<string, string>): readonly Navigat
   for (const [page, index] of listed) for (const item of folderPages(page, pages.get(page) ?? "")) addOnce(index, item);
 
   const missing = [...pages.keys()].filter(
-    (page) => page.startsWith("docs/") && page !== INDEX_PAGE && !listed.has(page),
+    (page) => page.startsWith("docs/") && page !== FIRST_PAGE && page !== INDEX_PAGE && !listed.has(page),
   );
   if (missing.length > 0)
     throw new Error(`the navigation lacks ${missing.join(", ")}: start a table row of an index with a link to it`);

@@ -1,7 +1,9 @@
 import { posix } from "node:path";
 
-/** The page that lists the manual. It is the site's first page, and the source of its navigation. */
-export const INDEX_PAGE = "docs/README.md";
+/** The site's first page. */
+export const FIRST_PAGE = "docs/README.md";
+/** The page that lists the manual. It is the source of the site's navigation. */
+export const INDEX_PAGE = "docs/contents.md";
 
 /** The file and the anchor that a link leads to. */
 export interface LinkTarget {

@@ -1,9 +1,10 @@
 # The alerts of prometheusRule.enabled. This file is also a plain Prometheus rule file.
 # A member's series have the job etcd/NAMESPACE/CLUSTER. Every alert has the labels namespace and cluster.
+# The comment after an alert's name goes into the table of docs/operator/alerts.md.
 groups:
   - name: kvorum
     rules:
-      - alert: KvorumNoLeader
+      - alert: KvorumNoLeader # No running member has a leader
         expr: max by (namespace, job) (etcd_server_has_leader{job=~"etcd/.+/.+"}) == 0
         for: 1m
         labels:
@@ -15,7 +16,7 @@ groups:
           runbook_url: docs/runbooks/no-leader.md
 
       # Unlike KvorumNoLeader, this also fires if no member is left to scrape.
-      - alert: KvorumQuorumLost
+      - alert: KvorumQuorumLost # No majority is healthy or ready
         expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="QuorumHealthy", reason="QuorumLost"})
         for: 2m
         labels:
@@ -25,7 +26,7 @@ groups:
           description: The operator finds no healthy majority of the voters, and waits for members to return.
           runbook_url: docs/runbooks/quorum-lost.md
 
-      - alert: KvorumMembersUnreachable
+      - alert: KvorumMembersUnreachable # The operator cannot reach members whose pods are ready
         expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="Degraded", reason="MembersUnreachable"})
         for: 5m
         labels:
@@ -36,7 +37,7 @@ groups:
           runbook_url: docs/runbooks/members-unreachable.md
 
       # The operator's metric covers members without a pod. The `up` metric also works while the operator is down.
-      - alert: KvorumMemberDown
+      - alert: KvorumMemberDown # A member is unhealthy or cannot be scraped
         expr: |
           max by (namespace, cluster, pod) (
             label_replace(up{job=~"etcd/.+/.+"} == 0, "cluster", "$1", "job", "etcd/.+/(.+)")
@@ -52,7 +53,7 @@ groups:
           runbook_url: docs/operator/alerts.md#kvorummemberdown
 
       # The window also catches a member that is impaired again and again. KvorumNoLeader covers a whole cluster.
-      - alert: KvorumMemberImpaired
+      - alert: KvorumMemberImpaired # A member is impaired at least every two minutes
         expr: |
           max by (namespace, job, pod) (max_over_time(kvorum_impaired{job=~"etcd/.+/.+"}[2m])) > 0
           and on (namespace, job) max by (namespace, job) (etcd_server_has_leader{job=~"etcd/.+/.+"}) > 0
@@ -66,7 +67,7 @@ groups:
           runbook_url: docs/runbooks/member-impaired.md
 
       # The window keeps the alert firing while the member restarts, and after a quick replacement.
-      - alert: KvorumDataDamaged
+      - alert: KvorumDataDamaged # A member has reported damaged data in the last 10 minutes
         expr: max by (namespace, job, pod) (max_over_time(kvorum_damaged_files{job=~"etcd/.+/.+"}[10m])) > 0
         for: 1m
         labels:
@@ -78,7 +79,7 @@ groups:
           runbook_url: docs/runbooks/data-damaged.md
 
       # A rollout moves the leadership once or twice.
-      - alert: KvorumFrequentElections
+      - alert: KvorumFrequentElections # The leader changed more than four times in 15 minutes
         expr: max by (namespace, job) (increase(etcd_server_leader_changes_seen_total{job=~"etcd/.+/.+"}[15m])) > 4
         for: 5m
         labels:
@@ -89,7 +90,7 @@ groups:
           description: The cluster had {{ printf "%.0f" $value }} leader changes in 15 minutes. Writes wait during each election.
           runbook_url: docs/operator/alerts.md#kvorumfrequentelections
 
-      - alert: KvorumSlowSyncs
+      - alert: KvorumSlowSyncs # The p99 of a member's WAL syncs exceeds 250 ms
         expr: |
           histogram_quantile(0.99, sum by (namespace, job, pod, le) (
             rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~"etcd/.+/.+"}[5m])
@@ -103,7 +104,7 @@ groups:
           description: The 99th percentile of its WAL syncs is {{ humanizeDuration $value }}.
           runbook_url: docs/operator/alerts.md#kvorumslowsyncs
 
-      - alert: KvorumSpaceLow
+      - alert: KvorumSpaceLow # The data in use exceeds 80% of the quota
         expr: |
           max by (namespace, job) (
             etcd_mvcc_db_total_size_in_use_in_bytes{job=~"etcd/.+/.+"} / etcd_server_quota_backend_bytes{job=~"etcd/.+/.+"}
@@ -117,7 +118,7 @@ groups:
           description: A member uses {{ humanizePercentage $value }} of its quota. At 100%, the cluster rejects writes.
           runbook_url: docs/operator/alerts.md#kvorumspacelow
 
-      - alert: KvorumMemoryLow
+      - alert: KvorumMemoryLow # A key index exceeds 80% of its memory limit
         expr: |
           max by (namespace, job) (
             kvorum_index_memory_bytes{job=~"etcd/.+/.+"} / kvorum_index_memory_limit_bytes{job=~"etcd/.+/.+"}
@@ -131,7 +132,7 @@ groups:
           description: A member's index uses {{ humanizePercentage $value }} of its limit. At 100%, the cluster rejects writes.
           runbook_url: docs/operator/alerts.md#kvorummemorylow
 
-      - alert: KvorumMainThreadBusy
+      - alert: KvorumMainThreadBusy # A member's main thread is busy more than 85% of the time
         expr: |
           max by (namespace, job, pod) (
             rate(kvorum_thread_busy_seconds_total{job=~"etcd/.+/.+", thread="main"}[5m])
@@ -145,7 +146,7 @@ groups:
           description: It is busy {{ humanizePercentage $value }} of the time. At 100%, requests queue up, however many cores the node has.
           runbook_url: docs/operator/alerts.md#kvorummainthreadbusy
 
-      - alert: KvorumNoSpace
+      - alert: KvorumNoSpace # The `NOSPACE` alarm blocks writes
         expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="Available", reason="NoSpace"})
         for: 1m
         labels:
@@ -156,7 +157,7 @@ groups:
           runbook_url: docs/runbooks/no-space.md
 
       # A quota of 0 blocks a prefix on purpose.
-      - alert: KvorumTenantSpaceLow
+      - alert: KvorumTenantSpaceLow # A tenant uses more than 80% of a quota
         expr: |
           max by (namespace, job, prefix, limit) (
             kvorum_tenant_bytes{job=~"etcd/.+/.+"}
@@ -174,7 +175,7 @@ groups:
           runbook_url: docs/operator/alerts.md#kvorumtenantspacelow
 
       # This covers a mistake in the spec, a file that a member rejects, and a file that does not arrive.
-      - alert: KvorumPolicyNotApplied
+      - alert: KvorumPolicyNotApplied # The policy is invalid, is rejected or does not arrive
         expr: max by (namespace, cluster) (kvorum_cluster_condition{type="PolicyApplied"}) == 0
         for: 15m
         labels:
@@ -184,7 +185,7 @@ groups:
           description: The condition PolicyApplied names the cause.
           runbook_url: docs/operator/alerts.md#kvorumpolicynotapplied
 
-      - alert: KvorumAuditLinesDropped
+      - alert: KvorumAuditLinesDropped # A member dropped audit lines in the last 15 minutes
         expr: max by (namespace, job, pod) (increase(kvorum_audit_dropped_lines_total{job=~"etcd/.+/.+"}[15m])) > 0
         for: 1m
         labels:
@@ -195,7 +196,7 @@ groups:
           description: The member dropped audit lines in the last 15 minutes, because its output was read too slowly.
           runbook_url: docs/operator/alerts.md#kvorumauditlinesdropped
 
-      - alert: KvorumRolloutStalled
+      - alert: KvorumRolloutStalled # A rollout cannot continue
         expr: |
           max by (namespace, cluster) (
             kvorum_cluster_condition_reason{type="Progressing", reason=~"RolloutStalled|RolloutBlocked"}
@@ -209,7 +210,7 @@ groups:
           runbook_url: docs/operator/alerts.md#kvorumrolloutstalled
 
       # The excluded reasons have alerts of their own.
-      - alert: KvorumClusterDegraded
+      - alert: KvorumClusterDegraded # `Degraded` is True for a reason that no other alert covers
         expr: |
           max by (namespace, cluster, reason) (
             kvorum_cluster_condition_reason{type="Degraded", reason!~"AllMembersHealthy|DataDamaged|MemberImpaired|MemberUnhealthy|MembersUnreachable|QuorumLost|RolloutStalled"}
@@ -222,7 +223,7 @@ groups:
           description: Its condition Degraded has the reason {{ $labels.reason }}.
           runbook_url: docs/runbooks/README.md
 
-      - alert: KvorumBackupFailed
+      - alert: KvorumBackupFailed # The last backup failed, or cannot reach its store
         expr: |
           max by (namespace, cluster) (
             kvorum_cluster_condition_reason{type="BackupReady", reason=~"BackupFailed|StoreUnreachable|StoreRefused"}
@@ -236,7 +237,7 @@ groups:
           runbook_url: docs/runbooks/backup-failed.md
 
       # Until the first backup has succeeded, the age counts from the creation of the first schedule.
-      - alert: KvorumBackupTooOld
+      - alert: KvorumBackupTooOld # No backup has succeeded for 26 hours
         expr: |
           time() - max by (namespace, cluster) (
             kvorum_cluster_last_backup_timestamp_seconds
@@ -251,7 +252,7 @@ groups:
           description: No backup has succeeded for {{ humanizeDuration $value }}.
           runbook_url: docs/operator/alerts.md#kvorumbackuptooold
 
-      - alert: KvorumArchiveLagging
+      - alert: KvorumArchiveLagging # The archive is more than five minutes behind
         expr: max by (namespace, cluster) (kvorum_cluster_archive_lag_seconds) > 300
         for: 5m
         labels:
@@ -261,7 +262,7 @@ groups:
           description: Recent writes cannot be restored. The condition Archiving of the cluster's EtcdBackupSchedule names the cause.
           runbook_url: docs/operator/point-in-time.md#when-the-archive-is-behind
 
-      - alert: KvorumTwoPrimaries
+      - alert: KvorumTwoPrimaries # A primary and its partner both accept writes
         expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="StandbyInSync",reason="TwoPrimaries"}) == 1
         labels:
           severity: critical
@@ -270,7 +271,7 @@ groups:
           description: Each site lacks the other's writes. Stop one of them now.
           runbook_url: docs/runbooks/two-primaries.md
 
-      - alert: KvorumFailoverImpeded
+      - alert: KvorumFailoverImpeded # The standby could not serve writes after a failover
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="FailoverPossible"}) == 0
         for: 15m
         labels:
@@ -280,7 +281,7 @@ groups:
           description: The condition FailoverPossible names the cause and the remedy.
           runbook_url: docs/operator/standby.md#watch-the-lag
 
-      - alert: KvorumStandbyLagging
+      - alert: KvorumStandbyLagging # The standby is not known to be level with its primary
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="StandbyInSync"}) < 1
         for: 5m
         labels:
@@ -290,7 +291,7 @@ groups:
           description: A failover could lose recent writes. The condition StandbyInSync names the cause.
           runbook_url: docs/operator/standby.md#watch-the-lag
 
-      - alert: KvorumBackupNotRestorable
+      - alert: KvorumBackupNotRestorable # A rehearsal has failed
         expr: min by (namespace, cluster) (kvorum_cluster_restorable) == 0
         for: 5m
         labels:
@@ -301,7 +302,7 @@ groups:
           runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
 
       # Until the first rehearsal has passed, the age counts from the creation of the first schedule.
-      - alert: KvorumRehearsalOverdue
+      - alert: KvorumRehearsalOverdue # Rehearsals give no result, and none has passed for 26 hours
         expr: |
           time() - max by (namespace, cluster) (
             kvorum_cluster_last_rehearsal_timestamp_seconds
@@ -317,7 +318,7 @@ groups:
           runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
 
       # A CA rotation may delay a renewal until 30 days before expiry.
-      - alert: KvorumCertificateExpiresSoon
+      - alert: KvorumCertificateExpiresSoon # A certificate expires within 28 days
         expr: kvorum_cluster_certificate_expiry_timestamp_seconds - time() < 28 * 86400
         for: 15m
         labels:
@@ -328,7 +329,7 @@ groups:
           runbook_url: docs/operator/alerts.md#kvorumcertificateexpiressoon
 
       # The second part finds clusters whose members run while no operator reports on them.
-      - alert: KvorumClusterNotObserved
+      - alert: KvorumClusterNotObserved # The operator has not observed the cluster for five minutes
         expr: |
           time() - max by (namespace, cluster) (kvorum_cluster_last_look_timestamp_seconds) > 300
           or (

@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { ASSERTIONS, type Evidence } from "../../bench/faults/mild/assertions.ts";
-import { MILD_CASES } from "../../bench/faults/mild/cases.ts";
 import { findings, judge } from "../../bench/faults/mild/judge.ts";
 import { resultTable } from "../../bench/faults/mild/result-table.ts";
 
@@ -39,9 +38,9 @@ describe("the report of the mild faults", () => {
     ).toBe("| `cut` | passed (not required and not met: keepalives) | **failed:** keepalives | **did not finish** |");
   });
 
-  test("the manual has a row for each case and each assertion", () => {
+  test("the manual has a row for each assertion", () => {
     const page = readFileSync("docs/performance/mild-faults.md", "utf8");
-    const names = [...MILD_CASES.map(({ name }) => name), ...Object.keys(ASSERTIONS)];
+    const names = Object.keys(ASSERTIONS);
     expect(names.filter((name) => !page.includes(`\n| \`${name}\` `))).toEqual([]);
   });
 });

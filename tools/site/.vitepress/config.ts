@@ -5,6 +5,7 @@ import { defineConfig, type DefaultTheme } from "vitepress";
 import { builtSiteFolder, stagedPagesFolder } from "../build-folders.ts";
 import type { NavigationItem } from "../navigation.ts";
 import { sitePath } from "../page-paths.ts";
+import { fieldTables } from "./field-tables.ts";
 import { githubMarkdown } from "./github-markdown.ts";
 import { mermaidDiagrams } from "./mermaid-diagrams.ts";
 import { SEARCH_OPTIONS } from "./search-options.ts";
@@ -27,11 +28,15 @@ export default defineConfig({
     attrs: { disable: true },
     // The highlighter has no grammar for PromQL.
     languageAlias: { promql: "ini" },
-    config: (markdown) => void markdown.use(githubMarkdown).use(mermaidDiagrams),
+    config: (markdown) => void markdown.use(githubMarkdown).use(fieldTables).use(mermaidDiagrams),
   },
   // The search index is large, but only a search loads it.
   vite: { build: { chunkSizeWarningLimit: 4000 } },
   themeConfig: {
+    nav: [
+      { text: "Contents", link: "/contents" },
+      { text: "Troubleshooting", link: "/troubleshooting" },
+    ],
     sidebar: groups.map((group, index) => ({ ...sidebarItem(group), collapsed: index > 0 })),
     outline: [2, 3],
     search: { provider: "local", options: SEARCH_OPTIONS },

@@ -1,0 +1,63 @@
+import { FIGURES, STEADY } from "./comparison-tables.ts";
+import { RATIO, type FigureTable } from "./figure-table.ts";
+
+const { cpu, list, rate, time, served, wait } = FIGURES;
+const production = (subject: string) => ({ report: "production-100000x1024", subject }) as const;
+const crowd = (subject: string) => ({ report: "crowd", subject }) as const;
+const controlPlane = (figure: string) => ({ report: "control-plane", subject: "total", figure }) as const;
+
+const PLANE_CPU = controlPlane("CPU time of the store, s");
+const PLANE_MEMORY = controlPlane("anonymous memory of a member, median MiB");
+const FILL = { ...production("fill, transactions of 100 puts"), ...rate };
+const RESTART = { ...production("restart after kill -9"), ...time };
+const HASH = { ...production("HashKV"), ...time };
+
+/** The tables that summarize several benchmarks, for the README and docs/performance.md. */
+export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
+  headline: {
+    corner: "One member",
+    rows: {
+      "CPU time under a real control plane, s": PLANE_CPU,
+      "Its memory, MiB": PLANE_MEMORY,
+      "Kubernetes updates per second on 100,000 keys": { ...production("Kubernetes update"), ...rate },
+      "Transactions of 100 puts per second": FILL,
+      "A restart after `kill -9`, s": RESTART,
+      "HashKV, s": HASH,
+    },
+    columns: { "Kvorum / etcd 3.7.4": {} },
+  },
+  "etcd-ahead": {
+    corner: "etcd is ahead in",
+    rows: {
+      "CPU time under [a real control plane](performance/control-plane.md)": PLANE_CPU,
+      "Memory under it": PLANE_MEMORY,
+      "CPU time of three members under [steady traffic](performance/steady.md)": { ...STEADY.three, ...cpu },
+      "The median time of an update in it": { ...STEADY.three, figure: "update, median ms" },
+      "The time of a namespace list under light load": { ...STEADY.lists, ...list },
+      "The time until [1,000 clients](performance/crowds.md) are served after a follower is killed": {
+        ...crowd("lose a follower"),
+        ...served,
+      },
+      "The same after a graceful restart": { ...crowd("rolling restart"), ...served },
+      "A bystander's longest wait beside those clients": { ...crowd("steady"), ...wait },
+      "The same while one client creates 10,000 watches": { ...crowd("one client creates 10,000 watches"), ...wait },
+      "The time to resume 2,000 watches": {
+        ...crowd("2,000 watches resume over 20,000 revisions"),
+        figure: "time until the last event, s",
+      },
+      "CPU time of a new connection": {
+        ...crowd("5,000 connections to one member"),
+        figure: "server CPU per operation, µs",
+      },
+      "The rate of [transactions of 100 puts](performance/production.md)": FILL,
+      "Memory after saturating lists of 100,000 keys": {
+        ...production("namespace list"),
+        figure: "anonymous memory afterwards, MiB",
+      },
+      "The time of a restart with those keys": RESTART,
+      "The time of their HashKV": HASH,
+      "The time of their defragmentation": { ...production("defragmentation"), ...time },
+    },
+    columns: { "Kvorum ÷ etcd": RATIO },
+  },
+};
