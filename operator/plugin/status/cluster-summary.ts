@@ -7,6 +7,7 @@ import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-c
 import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import { metricValue } from "../members/member-metrics.ts";
 import { currentHealth, type CurrentHealth } from "./current-health.ts";
+import { memoryKills } from "./memory-kills.ts";
 import { findProblems, type Problem } from "./problems.ts";
 import { staleStatus, type StatusEvidence } from "./stale-status.ts";
 
@@ -106,7 +107,11 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     archive: inputs.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
     policy: policy && { status: policy.status, reason: policy.reason, message: policy.message },
     members,
-    problems: [...findProblems(inputs.cluster, inputs.schedules, inputs.nowMs, stale), ...(inputs.setupProblems ?? [])],
+    problems: [
+      ...findProblems(inputs.cluster, inputs.schedules, inputs.nowMs, stale),
+      ...memoryKills(inputs.pods ?? [], inputs.nowMs),
+      ...(inputs.setupProblems ?? []),
+    ],
     warnings: inputs.scrapes.failures,
   };
 }

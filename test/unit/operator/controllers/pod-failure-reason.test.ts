@@ -35,7 +35,7 @@ test.each<[name: string, status: object, expectedReason: string | undefined]>([
   [
     "reports a container that has just crashed",
     { containerStatuses: [{ state: { terminated: { exitCode: 137, reason: "OOMKilled" } } }] },
-    "OOMKilled, exit code 137: OOMKilled",
+    "OOMKilled, exit code 137: its node ran out of memory, so set a memory request and a limit",
   ],
   [
     "reports nothing for a container that is running again after a crash",
@@ -66,6 +66,30 @@ test.each<[name: string, status: object, expectedReason: string | undefined]>([
   ],
 ])("%s", (_name, status, expectedReason) => {
   expect(podFailureReason({ status })).toBe(expectedReason);
+});
+
+const crashLoop = (termination) => ({
+  containerStatuses: [
+    { name: "member", state: { waiting: { reason: "CrashLoopBackOff" } }, lastState: { terminated: termination } },
+  ],
+});
+
+const limited = (name, memory) => ({ name, resources: { limits: { memory } } });
+
+test("a crash loop that lack of memory causes names the container's limit instead of its last output", () => {
+  const spec = { containers: [limited("sidecar", "16Mi"), limited("member", "48Mi")] };
+  const status = crashLoop({ exitCode: 137, reason: "OOMKilled", message: "ready to serve client requests\n" });
+  expect(podFailureReason({ spec, status })).toBe("OOMKilled, exit code 137: raise its memory limit of 48Mi");
+});
+
+test.each([
+  [{ msg: "the disk is full", error: "the disk is full" }, "the disk is full"],
+  [{ stack: "x".repeat(400), error: "EIO", msg: "exiting" }, "exiting: EIO"],
+  [{ msg: "request stats", "request content": 'key:"/hidden"' }, "request stats"],
+])("a crashed member's last log line is reduced to its message and its error (case %#)", (fields, quoted) => {
+  const message = JSON.stringify({ level: "error", ts: "2027-01-01T00:00:00.000000Z", ...fields });
+  const status = crashLoop({ ...terminated, message });
+  expect(podFailureReason({ status })).toBe(`CrashLoopBackOff, exit code 1: ${quoted}`);
 });
 
 const AUDIT_LINE = '{"kind":"audit","keys":[{"action":"put","key":"/hidden"}]}\n';

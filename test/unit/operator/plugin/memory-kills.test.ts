@@ -1,0 +1,40 @@
+import { expect, test } from "vitest";
+import { clusterSummary } from "../../../../operator/plugin/status/cluster-summary.ts";
+import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+
+const exit = (reason, minutesAgo) => ({
+  terminated: { reason, finishedAt: new Date(-60_000 * minutesAgo).toISOString() },
+});
+const pod = (name, states, memory?) => ({
+  metadata: { name },
+  spec: { containers: [{ name: "member", resources: { limits: { memory } } }] },
+  status: { containerStatuses: [{ name: "member", state: { running: {} }, ...states }] },
+});
+
+function kills(...pods) {
+  const scrapes = { texts: new Map(), failures: [] };
+  const { problems } = clusterSummary({ cluster: etcdCluster(), pods, scrapes, nowMs: 0 });
+  return problems.filter(({ reason }) => reason === "OOMKilled");
+}
+
+test("members that were killed for lack of memory are reported together, also if they run again", () => {
+  const pods = [
+    pod("x-0", { lastState: exit("OOMKilled", 5) }, "256Mi"),
+    pod("x-1", { state: exit("OOMKilled", 0), lastState: exit("Error", 9) }),
+  ];
+  expect(kills(...pods)).toMatchObject([
+    {
+      message:
+        "x-0 was killed 5m ago, with a memory limit of 256Mi; x-1 was killed 0s ago, when its node ran out of memory",
+      remedy: expect.stringContaining("spec.resources.limits.memory"),
+    },
+  ]);
+});
+
+test.each([
+  ["has never exited", {}],
+  ["has exited for another reason", { lastState: exit("Error", 5) }],
+  ["was killed more than a day ago", { lastState: exit("OOMKilled", 25 * 60) }],
+])("a member that %s is not reported as short of memory", (_, states) => {
+  expect(kills(pod("x-0", states, "256Mi"))).toEqual([]);
+});
