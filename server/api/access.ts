@@ -26,6 +26,13 @@ const TOKEN_KEYS = ["token", "authorization"] as const;
  */
 const PROXY_KEY = "grpcgateway-accept";
 
+/** Explains in the log why each scheme rejects a token. The client gets only etcd's error. */
+const INVALID_TOKEN_CAUSES = {
+  none: "--auth-token is empty, so clients need a certificate",
+  simple: "the simple token was unused for --auth-token-ttl, or a restart or a change of its user has revoked it",
+  signed: "the signed token has expired, or the key in --auth-token does not verify it",
+} as const satisfies Record<TokenScheme["kind"], string>;
+
 /**
  * Authenticates callers and checks their permissions. The services call it before they do any work. All checks pass
  * while auth is disabled.
@@ -140,7 +147,7 @@ export class Access {
       call.audit?.onAuthenticated(caller.username);
       return caller;
     }
-    this.#options.node.logger.warn("invalid auth token");
+    this.#options.node.logger.warn("invalid auth token", { cause: INVALID_TOKEN_CAUSES[this.#options.tokens.kind] });
     throw new DomainError("invalid-auth-token");
   }
 

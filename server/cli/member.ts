@@ -192,6 +192,7 @@ function logStart(logger: Logger, config: Config, recipient: PermitRecipient): v
     "pod-name": recipient.podName,
     "pod-uid": recipient.podUid,
     "data-dir": config.dataDir,
+    "max-request-bytes": config.maxRequestBytes,
   });
 }
 

@@ -17,6 +17,7 @@ export function startFields(config: Config): LogFields {
     "snapshot-catchup-entries": config.snapshotCatchupEntries,
     [compatibility.localAddressField]: memberLocalAddress(config) ?? "",
     "quota-backend-bytes": config.quotaBackendBytes,
+    "max-request-bytes": config.maxRequestBytes,
     ...(compatibility.logsV2Discovery && {
       "discovery-url": withoutCredentials(v2?.url ?? ""),
       "discovery-proxy": withoutCredentials(v2?.proxy ?? ""),

@@ -107,7 +107,9 @@ export class RaftHttp {
     const reason = validatePeerHeaders(headers, identity);
     if (reason !== undefined) {
       logger.warn("rejected request of remote peer", {
+        "local-member-cluster-id": hexId(identity.clusterId),
         "remote-peer-server-name": getHeader(headers, "x-server-from"),
+        "remote-peer-urls": getHeader(headers, "x-peerurls"),
         "remote-peer-cluster-id": getHeader(headers, "x-etcd-cluster-id"),
         reason,
       });

@@ -293,7 +293,8 @@ async function rejectSecondBootstrap(
     if (listedSelf && listedSelf.clientUrls.length > 0) {
       throw new BootstrapError(
         `member ${hexId(selfId)} has already been bootstrapped: its data directory is empty, but the cluster ` +
-          "knows it. To rejoin, start it with --initial-cluster-state=existing and all members in " +
+          "knows it. Check --data-dir, and that its volume is mounted. If the data is lost, start the member " +
+          "with --initial-cluster-state=existing and all members in " +
           "--initial-cluster. If the other members depend on the data that it held, remove it and add it again " +
           '("etcdctl member remove", "etcdctl member add")',
       );

@@ -109,6 +109,19 @@ function loginAs(name: string, password: string, tokens?: TokenScheme, onMatch: 
 }
 
 describe("the caller", () => {
+  test.each([
+    [{ kind: "none" }, "--auth-token is empty"],
+    [{ kind: "simple" }, "--auth-token-ttl"],
+    [signer({ username: "alice", revision: 1 }), "signed token has expired"],
+  ])("the log explains a rejected token, and does not quote it (scheme %#)", async (tokens, cause) => {
+    const lines: unknown[] = [];
+    Object.assign(node, { logger: { ...silentLogger, warn: (...line) => void lines.push(line) } });
+    await expect(accessWith(tokens).caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({
+      fault: "invalid-auth-token",
+    });
+    expect(lines).toEqual([["invalid auth token", { cause: expect.stringContaining(cause) }]]);
+  });
+
   test("the caller is identified by the first token when several arrive comma-separated", async () => {
     logins.add("alice", "abc.1");
     const access = accessWith();

@@ -14,6 +14,10 @@ test("the startup log line includes the local address from which peers are diale
   expect(fieldsOf(...peer)).toMatchObject({ "local-address": "" });
 });
 
+test("the startup log line includes the limit behind the error `request is too large`, as etcd's does", () => {
+  expect(fieldsOf()).toMatchObject({ "max-request-bytes": 1_572_864 });
+});
+
 test.each([
   ["http://p:1", "http://p:1"],
   ["http://me:se@cret@p:1", "http://p:1"],

@@ -18,6 +18,7 @@ import {
   N1,
   N2,
   N3,
+  silentLogger,
   TestMember,
 } from "../../support/network/peer-member.ts";
 
@@ -112,6 +113,19 @@ test.each([
   if (body === undefined) expect(response.status).toBe(204);
   else expect([response.status, response.body]).toEqual([412, body]);
   expect(response.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
+});
+
+test("the log names the address of a peer from another cluster, and both cluster IDs", async () => {
+  const warn = vi.spyOn(silentLogger, "warn");
+  onTestFinished(() => warn.mockRestore());
+  const headers = { ...COMPATIBLE_HEADERS, "X-Etcd-Cluster-ID": "1", "X-PeerURLs": "http://127.0.0.1:1" };
+  await send(await TestMember.start(N2), "POST", "/raft", { headers });
+  expect(warn).toHaveBeenCalledWith("rejected request of remote peer", {
+    "local-member-cluster-id": "ddf4329fc855aa38",
+    "remote-peer-cluster-id": "1",
+    "remote-peer-urls": "http://127.0.0.1:1",
+    reason: "cluster ID mismatch",
+  });
 });
 
 test.each([

@@ -35,7 +35,7 @@ test.each([
 });
 
 test.each([
-  ["has run before", [listed(1n, false), listed(selfId, true)], "--initial-cluster-state=existing"],
+  ["has run before", [listed(1n, false), listed(selfId, true)], /--data-dir.*--initial-cluster-state=existing/],
   ["was removed", [listed(1n, false), listed(2n, true)], "permanently removed"],
 ])("a member with an empty disk does not bootstrap if one peer knows that it %s", async (_, members, remedy) => {
   await expect(bootstrap(THREE, { c: { clusterId, members } })).rejects.toThrow(remedy);
