@@ -14,7 +14,7 @@ export async function checkNavigation(browser: SiteBrowser, verdicts: Verdicts):
     cards.join() === WAYS_IN.map((path) => browser.urlOf(path)).join(),
     "the first page shows the three ways in",
   );
-  const parts = [".vp-doc img[src*=demo]", ".vp-doc img[alt^='Failed calls']", "#why-choose-it", "#limits"];
+  const parts = [".vp-doc img[alt^='The demo']", ".vp-doc img[alt^='Failed calls']", "#why-choose-it", "#limits"];
   const counts = await Promise.all(parts.map((selector) => tab.locator(selector).count()));
   verdicts.check(
     counts.every((count) => count === 1),

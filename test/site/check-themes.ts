@@ -28,7 +28,7 @@ export async function checkThemes(browser: SiteBrowser, verdicts: Verdicts): Pro
     let pictures = 0;
     for (const { path } of illustrated) {
       await visit(tab, browser.urlOf(path));
-      for (const picture of await tab.locator(".vp-doc :is(img, .diagram):not([src*=demo]):visible").all())
+      for (const picture of await tab.locator(".vp-doc :is(img, .diagram):not([alt^='The demo']):visible").all())
         await inspect(picture, `${posix.basename(path, ".md")}-${++pictures}`);
     }
     verdicts.check(

@@ -22,7 +22,7 @@ export function terminalPicture(transcript: string, title: string): string {
   const texts = lines.map((line, index) => {
     const fill = STYLES.find(({ pattern }) => pattern.test(line))?.fill ?? "";
     const y = BAR_HEIGHT + (index + 1) * LINE_HEIGHT - 4;
-    return `  <text x="${String(MARGIN)}" y="${String(y)}" fill="${fill}">${escapeXml(line)}</text>`;
+    return `  <text xml:space="preserve" x="${String(MARGIN)}" y="${String(y)}" fill="${fill}">${escapeXml(line)}</text>`;
   });
   const dots = ["#ff5f56", "#ffbd2e", "#27c93f"].map(
     (fill, index) => `  <circle cx="${String(MARGIN + index * 18)}" cy="17" r="5.5" fill="${fill}"/>`,
@@ -31,7 +31,7 @@ export function terminalPicture(transcript: string, title: string): string {
     `<svg xmlns="http://www.w3.org/2000/svg" width="${String(width)}" height="${String(height)}" role="img" aria-label="${escapeXml(title)}">`,
     `  <rect width="100%" height="100%" rx="8" fill="#0d1117"/>`,
     ...dots,
-    `  <g font-family="ui-monospace, SFMono-Regular, Menlo, Consolas, monospace" font-size="${String(FONT_SIZE)}" xml:space="preserve">`,
+    `  <g font-family="ui-monospace, SFMono-Regular, Menlo, Consolas, monospace" font-size="${String(FONT_SIZE)}">`,
     ...texts.filter((text) => !text.endsWith("></text>")),
     "  </g>",
     "</svg>",
