@@ -170,6 +170,7 @@ export function unboundClaimMessage(observation: Observation, ordinal: number): 
 
 /** Explains how a pod that fits on no node can get one. */
 function schedulingAdvice(claim: Claim | undefined): string {
+  if (claim?.unbound?.hasProvisioningFailed) return ": check that StorageClass and its provisioner";
   if (claim?.node) return `: its volume is tied to the node ${claim.node.name}, so make that node fit the pod`;
   const where = claim?.zone === undefined ? "" : ` in the zone ${claim.zone}, to which its volume is tied`;
   return `: add a node that fits${where}, or relax spec.scheduling`;

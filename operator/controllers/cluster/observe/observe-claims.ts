@@ -44,7 +44,10 @@ function unboundState({ spec, status }: StoredClaim, events: readonly StoredEven
   const [className, report] = [spec?.storageClassName, eventReport(events)];
   const hasSource = [spec?.volumeName, spec?.dataSource, spec?.dataSourceRef].some(Boolean);
   const details = { ...(className && { className }), ...(hasSource && { hasSource }), ...(report && { report }) };
-  return { unbound: { phase: status?.phase ?? "", ...details } };
+  const hasProvisioningFailed = reportedEvent(events)?.reason === "ProvisioningFailed";
+  return {
+    unbound: { phase: status?.phase ?? "", ...details, ...(hasProvisioningFailed && { hasProvisioningFailed }) },
+  };
 }
 
 function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: readonly StoredEvent[]): Expansion {
@@ -73,13 +76,17 @@ function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: read
   };
 }
 
-/**
- * Describes the latest warning, or else the latest event. A provider that retries alternates between a normal event and
- * a warning, and only the warning has the cause.
- */
 function eventReport(events: readonly StoredEvent[]): string | undefined {
-  const event = events.findLast(({ type }) => type === "Warning") ?? events.at(-1);
+  const event = reportedEvent(events);
   return event && eventText(event.reason ?? "", event.note);
+}
+
+/**
+ * Returns the latest warning, or else the latest event. A provider that retries alternates between a normal event and a
+ * warning, and only the warning has the cause.
+ */
+function reportedEvent(events: readonly StoredEvent[]): StoredEvent | undefined {
+  return events.findLast(({ type }) => type === "Warning") ?? events.at(-1);
 }
 
 function toBytes(size: string | undefined): number {

@@ -5,6 +5,8 @@ export interface UnboundClaim {
   readonly className?: string;
   /** Whether the claim names a volume or a snapshot, as after the restore of a namespace. */
   readonly hasSource?: boolean;
+  /** Whether the latest warning about the claim says that no volume could be provisioned. */
+  readonly hasProvisioningFailed?: boolean;
   /** The explanation from the claim's events. */
   readonly report?: string;
 }

@@ -24,6 +24,15 @@ test("a claim that looks unbound is not blamed for a pod whose process responds"
 });
 
 test.each([
+  ["waits for the pod", {}, /add a node that fits, or relax spec\.scheduling$/],
+  ["cannot be provisioned", { hasProvisioningFailed: true }, /check that StorageClass and its provisioner$/],
+])("the advice for an unscheduled pod depends on why its claim is pending: it %s", (_, unbound, advice) => {
+  const claims = [claim(0, { unbound: { phase: "Pending", ...unbound } })];
+  const pods = [unreachable(0, { isUnscheduled: true })];
+  expect(unhealthyPodMessage(observed(1, { claims, pods }), 0)).toMatch(advice);
+});
+
+test.each([
   ["does not respond", {}, true],
   ["responds only on its peer port", { process: STARTING }, true],
   ["is not ready", { ready: false }, false],
