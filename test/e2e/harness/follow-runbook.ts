@@ -6,6 +6,7 @@ import { promisify } from "node:util";
 import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
 import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
 import type { TestCase } from "./test-case.ts";
 
@@ -30,7 +31,11 @@ export async function runCommands(
 ): Promise<string> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-runbook-"));
   // The wrapper is a script and not a shell function, so that `kill $!` stops a port-forward.
-  const kubectl = `#!/bin/sh\nexec "${kubectlPath}" --namespace=${test.namespace} "$@"\n`;
+  // kubectl accepts no flag before the name of a plugin.
+  const kubectl = `#!/bin/sh
+[ "$1" = kvorum ] && shift && exec "${join(repositoryRoot, "dist/bin/kubectl-kvorum")}" --namespace=${test.namespace} "$@"
+exec "${kubectlPath}" --namespace=${test.namespace} "$@"
+`;
   writeFileSync(join(folder.path, "kubectl"), kubectl, { mode: 0o755 });
   const PATH = `${folder.path}:${releasedEtcdBinaries()}:${process.env["PATH"] ?? ""}`;
   const env = { HOME: folder.path, PATH, KUBECONFIG: kubeconfigPath, NAME: "x", ...variables };

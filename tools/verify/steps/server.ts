@@ -78,6 +78,12 @@ export const SERVER_STEPS: readonly Step[] = [
     suite("catch-up/catch-up", "--keys", "1000000"),
   ),
   step("absence", "A follower that was away catches up from the log", ["Linux"], suite("catch-up/absence")),
+  step(
+    "troubleshooting",
+    "The troubleshooting page's commands show each error's cause",
+    ["Linux", "etcd", "curl", "openssl", "strace"],
+    suite("troubleshooting/troubleshooting"),
+  ),
   step("fuzz-short", "A short run of fuzz", ["Linux"], suite("fuzz/fuzz", "--cases", "10000")),
   step("fuzz", "Malformed input neither crashes nor changes a member", ["Linux"], suite("fuzz/fuzz")),
   step(
