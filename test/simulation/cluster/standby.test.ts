@@ -141,7 +141,8 @@ test("a standby with other data does not become the primary", async () => {
 
 test("switchovers with crashes and cuts pass all checks, and leave one site with the voters", async () => {
   const totals = { "member switchover": 0, "member fault in a switchover": 0 };
-  for (let seed = 1; seed <= 6; seed++) {
+  // Any change to a member's timing gives each seed another course, so further seeds run until both have occurred enough.
+  for (let seed = 1; seed <= 6 || (seed <= 16 && Math.min(...Object.values(totals)) <= 2); seed++) {
     const { details } = await new ClusterSimulation({ seed, circumstances: standbyCircumstances(seed) }).run();
     for (const name of Object.keys(totals)) totals[name] += details[name] ?? 0;
   }
