@@ -1,6 +1,8 @@
 /** The size of a case's store and the lengths of its phases. Options can override each of them. */
 export interface Extent {
   readonly pods: number;
+  /** The updates that are sent at full speed before the warm-up. */
+  readonly agingUpdates: number;
   readonly warmUpSeconds: number;
   readonly seconds: number;
   /** How long the watches stay open after the load, before the memory is read again. 0 leaves out that phase. */
@@ -25,7 +27,13 @@ export interface SteadyCase extends Extent {
   readonly hasOnlyOwnTargets?: boolean;
 }
 
-export const DEFAULT_EXTENT: Extent = { pods: 30_000, warmUpSeconds: 15, seconds: 40, quietSeconds: 0 };
+export const DEFAULT_EXTENT: Extent = {
+  pods: 30_000,
+  agingUpdates: 20_000,
+  warmUpSeconds: 20,
+  seconds: 40,
+  quietSeconds: 0,
+};
 
 export const CASES: readonly SteadyCase[] = [
   { ...DEFAULT_EXTENT, name: "one", title: "one member", members: 1, rate: 500 },
@@ -64,6 +72,8 @@ export const CASES: readonly SteadyCase[] = [
     members: 1,
     rate: 100,
     pods: 10_000,
+    // A burst would add to the memory that this case measures.
+    agingUpdates: 0,
     // The Raft log in memory grows until its first cut, after 10,000 entries. The measured time spans a whole later cycle.
     warmUpSeconds: 180,
     seconds: 120,
@@ -77,6 +87,7 @@ export const CASES: readonly SteadyCase[] = [
     members: 3,
     rate: 0,
     pods: 1000,
+    agingUpdates: 0,
     warmUpSeconds: 30,
     // The kernel reports CPU time in steps of 10 ms, which is less than 0.01% of a core over this time.
     seconds: 120,
@@ -92,8 +103,10 @@ export function stepName({ title, rate }: SteadyCase): string {
 }
 
 /** Describes a case's store and phases, and warns if options have made it too short for its figures of memory. */
-export function describeExtent({ name, rate, pods, warmUpSeconds, seconds, quietSeconds }: SteadyCase): string {
-  const load = `${pods.toLocaleString("en-US")} pods, ${String(seconds)} s after a warm-up of ${String(warmUpSeconds)} s`;
+export function describeExtent(steadyCase: SteadyCase): string {
+  const { name, rate, pods, agingUpdates, warmUpSeconds, seconds, quietSeconds } = steadyCase;
+  const aging = agingUpdates === 0 ? "" : `${agingUpdates.toLocaleString("en-US")} updates at full speed and `;
+  const load = `${pods.toLocaleString("en-US")} pods, ${String(seconds)} s after ${aging}a warm-up of ${String(warmUpSeconds)} s`;
   const full = CASES.find((each) => each.name === name);
   if (full === undefined || quietSeconds === 0) return load;
   const isLoadShort =

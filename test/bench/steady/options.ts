@@ -1,6 +1,6 @@
 import { Command, Option } from "commander";
 import { etcdContender } from "../shared/contender.ts";
-import { countOption } from "../shared/numbers.ts";
+import { countOption, nonNegativeInteger } from "../shared/numbers.ts";
 import * as shared from "../shared/options.ts";
 import { CASES, DEFAULT_EXTENT, stepName, type Extent, type SteadyCase } from "./cases.ts";
 
@@ -21,6 +21,7 @@ const DISK_WRITES = new Option(
 interface Values extends Pick<Options, "rounds" | "maxRepeats">, shared.ComparisonValues {
   readonly case?: readonly string[];
   readonly seconds?: number;
+  readonly aging?: number;
   readonly warmUp?: number;
   readonly quiet?: number;
   readonly pods?: number;
@@ -46,6 +47,11 @@ export function steadyCommand(): Command {
     .addOption(shared.roundsOption(3))
     .addOption(shared.MAX_REPEATS)
     .addOption(countOption("--seconds <n>", `measured time ${defaults("seconds")}`))
+    .addOption(
+      new Option("--aging <n>", `updates at full speed before the warm-up ${defaults("agingUpdates")}`).argParser(
+        nonNegativeInteger,
+      ),
+    )
     .addOption(countOption("--warm-up <n>", `seconds of load before the measured time ${defaults("warmUpSeconds")}`))
     .addOption(countOption("--quiet <n>", "seconds without requests at the end of the case small (default: 300)"))
     .addOption(
@@ -92,11 +98,12 @@ export function selectCases(command: Command): readonly SteadyCase[] {
 }
 
 /** Applies the options to a case. They give no case a load or a quiet time that it lacks. */
-function withOverrides(steadyCase: SteadyCase, { rate, pods, warmUp, seconds, quiet }: Values): SteadyCase {
+function withOverrides(steadyCase: SteadyCase, { rate, pods, aging, warmUp, seconds, quiet }: Values): SteadyCase {
   return {
     ...steadyCase,
     rate: steadyCase.rate === 0 ? 0 : (rate ?? steadyCase.rate),
     pods: pods ?? steadyCase.pods,
+    agingUpdates: steadyCase.rate === 0 ? 0 : (aging ?? steadyCase.agingUpdates),
     warmUpSeconds: warmUp ?? steadyCase.warmUpSeconds,
     seconds: seconds ?? steadyCase.seconds,
     quietSeconds: steadyCase.quietSeconds === 0 ? 0 : (quiet ?? steadyCase.quietSeconds),

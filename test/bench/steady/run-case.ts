@@ -14,6 +14,7 @@ import { UsageMeter } from "./usage-meter.ts";
 
 /** The connections of a fill, and those of the driver's step `steady`. */
 export const API_SERVERS = 3;
+const AGING_CLIENTS = 16;
 /** kubeadm sets this flag. */
 const PROGRESS_FLAG = "--watch-progress-notify-interval=5s";
 /** The figures that have a meaning without updates. */
@@ -24,8 +25,8 @@ const BYTES_PER_POD = 7500;
 const BYTES_PER_UPDATE = 3500;
 
 /** Estimates the bytes that one member stores if it never reclaims any. */
-export function storeBytes({ rate, pods, seconds, warmUpSeconds }: SteadyCase): number {
-  return steadyStoreBytes(pods, rate * (warmUpSeconds + seconds));
+export function storeBytes({ rate, pods, agingUpdates, seconds, warmUpSeconds }: SteadyCase): number {
+  return steadyStoreBytes(pods, agingUpdates + rate * (warmUpSeconds + seconds));
 }
 
 /** Estimates the bytes of the steady load's objects after a number of updates. */
@@ -84,7 +85,7 @@ export async function* runCase(
     await settle(members);
   });
   const load = await supervise(`steady load, ${server.label}`, members, () =>
-    driver(endpoints.join(","), "api-servers", 1),
+    driver(endpoints.join(","), "api-servers", steadyCase.agingUpdates === 0 ? 1 : AGING_CLIENTS),
   );
   const figures = Object.entries({ ...load, ...must(usage) }).filter(
     ([name]) => steadyCase.rate > 0 || IDLE_FIGURES.has(name),
@@ -92,10 +93,12 @@ export async function* runCase(
   yield { step: stepName(steadyCase), figures: Object.fromEntries(figures), disturbance };
 }
 
-function loadFlags({ rate, listRate = 0, warmUpSeconds, quietSeconds }: SteadyCase, options: Options): DriverFlags {
+function loadFlags(steadyCase: SteadyCase, options: Options): DriverFlags {
+  const { rate, listRate = 0, agingUpdates, warmUpSeconds, quietSeconds } = steadyCase;
   return {
     rate,
     "list-rate": listRate,
+    "aging-updates": agingUpdates,
     "warm-up": `${String(warmUpSeconds)}s`,
     quiet: `${String(quietSeconds)}s`,
     "compact-every": rate === 0 ? "24h" : `${String(options.compactEverySeconds)}s`,

@@ -11,10 +11,10 @@ function casesOf(args: string): readonly SteadyCase[] {
 }
 
 test("options override every case's own values, but add no load and no quiet time", () => {
-  expect(casesOf("--case one --case small --case idle --rate 7 --quiet 8 --seconds 9")).toMatchObject([
-    { rate: 7, quietSeconds: 0, seconds: 9, warmUpSeconds: 15, pods: 30_000 },
-    { rate: 7, quietSeconds: 8, seconds: 9, warmUpSeconds: 180, pods: 10_000 },
-    { rate: 0, quietSeconds: 0, seconds: 9, warmUpSeconds: 30, pods: 1000 },
+  expect(casesOf("--case one --case small --case idle --rate 7 --quiet 8 --seconds 9 --aging 6")).toMatchObject([
+    { rate: 7, quietSeconds: 0, seconds: 9, agingUpdates: 6, warmUpSeconds: 20, pods: 30_000 },
+    { rate: 7, quietSeconds: 8, seconds: 9, agingUpdates: 6, warmUpSeconds: 180, pods: 10_000 },
+    { rate: 0, quietSeconds: 0, seconds: 9, agingUpdates: 0, warmUpSeconds: 30, pods: 1000 },
   ]);
 });
 

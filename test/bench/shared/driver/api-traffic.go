@@ -170,7 +170,7 @@ func (t *apiTraffic) otherCall(ctx context.Context, number int, _ time.Time) (er
 	return err
 }
 
-// countExpiredEvents adds the number of this run's events that are gone, including those of the warm-up.
+// countExpiredEvents adds the number of this run's events that are gone, including those from before the measured time.
 func (t *apiTraffic) countExpiredEvents(ctx context.Context, result figures) error {
 	left, err := t.connection(0).Get(ctx, t.events.prefix+t.namespace, clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err == nil {

@@ -91,6 +91,7 @@ func main() {
 	flag.StringVar(&s.tls.KeyFile, "key-file", "", "the client's key")
 	flag.UintVar(&s.attempts, "attempts", 0, "attempts per request; 0 keeps the client's default")
 	flag.IntVar(&s.rate, "rate", 0, "updates per second of the steady load")
+	flag.IntVar(&s.agingUpdates, "aging-updates", 0, "updates that are sent at full speed before the warm-up")
 	flag.DurationVar(&s.warmUp, "warm-up", 0, "how long the steady load runs before it is measured")
 	flag.IntVar(&s.listRate, "list-rate", 0, "namespace lists per second of the API servers")
 	flag.DurationVar(&s.quiet, "quiet", 0, "how long the watches stay open after the steady load")

@@ -16,6 +16,7 @@ import (
 
 type steadySettings struct {
 	rate, listRate, largeRate, largeKeys, largeValueBytes int
+	agingUpdates                                          int
 	warmUp, quiet, compactEvery, compactFirst, compactLag time.Duration
 }
 
@@ -25,6 +26,8 @@ type steadyLoad struct {
 	watchers []*resourceWatcher
 	fail     context.CancelCauseFunc
 	period   atomic.Pointer[period]
+	// compacted is the revision of the last compaction.
+	compacted int64
 }
 
 // steadyTraffic is the requests of a steady load.
@@ -61,6 +64,9 @@ func (s *store) runSteadily(ctx context.Context, start func(*steadyLoad, context
 	if err != nil {
 		return nil, err
 	}
+	if err := load.age(ctx, traffic); err != nil {
+		return nil, err
+	}
 	load.startBackground(ctx)
 	if _, err := load.run(ctx, traffic, s.warmUp); err != nil {
 		return nil, err
@@ -86,6 +92,35 @@ func (s *store) runSteadily(ctx context.Context, start func(*steadyLoad, context
 		}
 	}
 	return result, load.stayQuiet(ctx, result)
+}
+
+// age sends the traffic as fast as the members take it, and compacts its history. Right after a fill, etcd still holds the
+// fill's large entries in memory, and V8 has not yet compiled Kvorum's request path.
+func (l *steadyLoad) age(ctx context.Context, traffic steadyTraffic) error {
+	if l.agingUpdates == 0 {
+		return nil
+	}
+	_, err := l.each(ctx, 0, l.agingUpdates, func(ctx context.Context, _ *clientv3.Client, number int) error {
+		for _, side := range traffic.sideLoads {
+			for call := number * side.perSecond / l.rate; call < (number+1)*side.perSecond/l.rate; call++ {
+				if err := side.run(ctx, call, time.Now()); err != nil {
+					return err
+				}
+			}
+		}
+		_, err := traffic.update(ctx, number, time.Now())
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := l.awaitEvents(ctx); err != nil {
+		return err
+	}
+	if l.compacted, err = l.currentRevision(ctx); err == nil {
+		_, err = l.connection(0).Compact(ctx, l.compacted, clientv3.WithCompactPhysical())
+	}
+	return err
 }
 
 // stayQuiet keeps the watches open without traffic. Before that, it reports the load's figures as a phase.
@@ -197,7 +232,6 @@ func (l *steadyLoad) namespaceLists(pods *resource, perSecond int, client func(n
 
 // compactRegularly compacts to an earlier revision. By default it is that of one interval before, as in kube-apiserver.
 func (l *steadyLoad) compactRegularly(ctx context.Context) error {
-	var compacted int64
 	lag := cmp.Or(l.compactLag, l.compactEvery)
 	for due := time.Now().Add(cmp.Or(l.compactFirst, l.compactEvery)); ; due = due.Add(l.compactEvery) {
 		time.Sleep(time.Until(due.Add(-lag)))
@@ -206,13 +240,13 @@ func (l *steadyLoad) compactRegularly(ctx context.Context) error {
 			return err
 		}
 		time.Sleep(time.Until(due))
-		if revision > compacted {
+		if revision > l.compacted {
 			if _, err := l.connection(0).Compact(ctx, revision); err != nil {
 				return err
 			}
 			l.period.Load().compactions.Add(1)
 		}
-		compacted = revision
+		l.compacted = revision
 	}
 }
 
