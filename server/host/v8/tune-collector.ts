@@ -60,6 +60,9 @@ export function tuneCollector(): void {
   // collection. The rows of a scan would then keep their buffers until the next full collection, which blocks the event
   // loop for 50 ms to free them.
   setFlagsFromString("--no-allocation-site-pretenuring");
+  // A lightly loaded member often has no request in progress during a full collection. By default, V8 then soon frees the
+  // hidden classes of a request's objects, and must compile the request path again.
+  setFlagsFromString("--retain-maps-for-n-gc=1000");
   // `young-collection` needs the `gc` function. It exists only in contexts that are created after this flag is set.
   setFlagsFromString("--expose-gc");
   globalThis.gc ??= runInNewContext("gc") as NodeJS.GCFunction;
