@@ -11,7 +11,8 @@ import {
   withLandmark,
   type TermHistory,
 } from "../base/term-history.ts";
-import { EntryType, type Entry } from "../proto/raft-message.ts";
+import { hasRequest } from "../proto/entry-request.ts";
+import type { Entry } from "../proto/raft-message.ts";
 
 /** The term history of the applied entries. It is a private row of the store, which changes twice in a term. */
 export class AppliedTerms {
@@ -38,11 +39,10 @@ export class AppliedTerms {
 
   /** Call it before an entry is applied, so that no flush has the entry without its term. Repeating it is harmless. */
   record(entry: Entry): void {
-    const { type, index, term, data } = entry;
+    const { index, term } = entry;
     if (!isLandmark(this.#history, index, term)) return;
     // A snapshot from etcd can hide the first entry of a term.
-    const hasMissedStart =
-      type === EntryType.Normal && (data?.length ?? 0) > 0 && term !== this.#history.starts.at(-1)?.term;
+    const hasMissedStart = hasRequest(entry) && term !== this.#history.starts.at(-1)?.term;
     this.#history = hasMissedStart ? historyFrom(entry) : withLandmark(this.#history, entry);
     this.#buffer.put(PRIVATE_BUCKET, PRIVATE_ROWS.terms, new TextEncoder().encode(formatTermHistory(this.#history)));
   }

@@ -19,6 +19,7 @@ export function isUndecodable(entry: Entry): boolean {
   return hasRequest(entry) && requestOfEntry(entry) === undefined;
 }
 
-function hasRequest(entry: Entry): entry is Entry & { readonly data: Uint8Array } {
+/** Checks whether an entry holds a request. A new leader's empty entry and a membership change do not. */
+export function hasRequest(entry: Entry): entry is Entry & { readonly data: Uint8Array } {
   return entry.type === EntryType.Normal && entry.data !== undefined && entry.data.length > 0;
 }

@@ -1,7 +1,8 @@
 import type { Index } from "../../base/ids.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { DiskError } from "../../ports/disk-error.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import { hasRequest } from "../../proto/entry-request.ts";
+import type { Entry } from "../../proto/raft-message.ts";
 import { varintSize, WireWriter } from "../../proto/wire.ts";
 import { CommittedEntries } from "../../wal/committed-entries.ts";
 import { readWal } from "../../wal/wal-contents.ts";
@@ -63,8 +64,9 @@ interface Printer {
 /** Returns a printer that writes only the requests, each preceded by its length as a varint. */
 function requestPrinter(output: StandardOutput): Printer {
   return {
-    entry: ({ type, data }) => {
-      if (type !== EntryType.Normal || data === undefined || data.length === 0) return;
+    entry: (entry) => {
+      if (!hasRequest(entry)) return;
+      const { data } = entry;
       const lengthPrefix = new WireWriter(new Uint8Array(varintSize(data.length)));
       lengthPrefix.varint(data.length);
       output.write(lengthPrefix.buffer);

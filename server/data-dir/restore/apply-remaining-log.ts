@@ -7,8 +7,9 @@ import { ExplainedError } from "../../base/explained-error.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import type { Disk } from "../../ports/disk.ts";
+import { hasRequest } from "../../proto/entry-request.ts";
 import { decodeEntryRequest } from "../../proto/nested-requests.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import type { Entry } from "../../proto/raft-message.ts";
 import { replaySegments } from "../../wal/replay.ts";
 import { existingSegments, neededSegments, WalCollector } from "../../wal/wal-contents.ts";
 import { DataFolderError, type DataFolder } from "../data-folder.ts";
@@ -87,8 +88,7 @@ async function entriesAfter({ disk, folder }: StoppedLog, state: RecoveredState)
  * members.
  */
 export async function applyEntry(store: Store, machine: StateMachine, entry: Entry): Promise<undefined> {
-  const { type, data } = entry;
-  const request = type === EntryType.Normal && data && data.length > 0 ? decodeEntryRequest(data) : undefined;
+  const request = hasRequest(entry) ? decodeEntryRequest(entry.data) : undefined;
   const applySteps = machine.apply(entry, request, { nowMs: 0, hasWaitingRequest: false });
   for (let step = applySteps.next(); !step.done;) {
     const rows = typeof step.value === "object" ? await store.getMany(step.value.map(rowKey)) : undefined;
