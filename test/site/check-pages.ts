@@ -50,7 +50,7 @@ export async function checkPages(browser: SiteBrowser, verdicts: Verdicts): Prom
     sourcesWhere(({ anchors }, { headings }) => anchors.join() !== headings.join()),
   );
   expectNone(
-    "every warning of data loss is a callout",
+    "every [!CAUTION] block is shown as a callout",
     sourcesWhere(
       ({ path }, { callouts }) => readFileSync(path, "utf8").split("> [!CAUTION]\n").length - 1 !== callouts,
     ),

@@ -1,3 +1,4 @@
+import { Option } from "commander";
 import { needsOperator, unprovokedSymptoms } from "../../support/docs/troubleshooting-page.ts";
 import { withCleanups } from "../../support/harness/lifetime.ts";
 import { serverOption, suiteCommand } from "../../support/harness/suite-command.ts";
@@ -24,7 +25,7 @@ const { server, only } = suiteCommand(
 that the entry's commands, run as written, show the cause. The scenario "symptoms" covers the commands that need the operator.`,
 )
   .addOption(serverOption())
-  .option("--only <part>", Object.keys(PARTS).join(", "))
+  .addOption(new Option("--only <part>", "only this part").choices(Object.keys(PARTS)))
   .parse()
   .opts();
 
