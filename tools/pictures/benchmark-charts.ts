@@ -1,6 +1,6 @@
 import type { Bar, BarChart, BarPair } from "./bar-chart-spec.ts";
 import { FAULT_CLIENTS, MAIN_FAULTS } from "./main-faults.ts";
-import { figureText, storedRows, type ReportRow } from "./stored-report.ts";
+import { figureText, serverRows, storedRows, type ReportRow } from "./stored-report.ts";
 
 const FAULT_CLIENT = FAULT_CLIENTS.balanced;
 const STEADY_REPORTS = ["steady-one-three", "steady-zones", "steady-regions", "steady-lists"];
@@ -21,12 +21,9 @@ export function benchmarkCharts(): ReadonlyMap<string, BarChart> {
 function faultChart(title: string, barOf: (row: ReportRow) => Bar): BarChart {
   const rows = storedRows("faults").filter(({ section }) => section === FAULT_CLIENT);
   const pairs = MAIN_FAULTS.map((name) => {
-    const serverBar = (server: string): Bar => {
-      const row = rows.find(({ subject, cells }) => subject === name && cells["Server"] === server);
-      if (row === undefined) throw new Error(`the fault "${name}" has no row for ${server}`);
-      return barOf(row);
-    };
-    return { name, Kvorum: serverBar("Kvorum"), etcd: serverBar("etcd") };
+    const servers = serverRows(rows.filter(({ subject }) => subject === name));
+    if (servers === undefined) throw new Error(`the fault "${name}" lacks the row of a server`);
+    return { name, Kvorum: barOf(servers.Kvorum), etcd: barOf(servers.etcd) };
   });
   return {
     title,

@@ -38,6 +38,12 @@ export function figureText({ subject, cells }: ReportRow, column: string): strin
   return text;
 }
 
+/** Picks both servers' rows from those of one subject. Returns undefined for a table that has a column for each server. */
+export function serverRows(rows: readonly ReportRow[]): Readonly<Record<"Kvorum" | "etcd", ReportRow>> | undefined {
+  const [Kvorum, etcd] = ["Kvorum", "etcd"].map((server) => rows.find(({ cells }) => cells["Server"] === server));
+  return Kvorum && etcd && { Kvorum, etcd };
+}
+
 const storedReports = new Map<string, readonly ReportRow[]>();
 
 /** Returns the rows of a report in test/bench/results, by its name without `.md`. */

@@ -20,7 +20,12 @@ export function code(text: string): string {
   return `\`${text.replaceAll("|", "\\|")}\``;
 }
 
-/** Builds a table. The formatter aligns its columns afterwards. */
-export function table(headings: readonly string[], rows: readonly (readonly string[])[]): string {
-  return [headings, headings.map(() => "---"), ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
+/** Builds a table. The formatter aligns its columns afterwards. With `hasFigures`, all but the first align right. */
+export function table(
+  headings: readonly string[],
+  rows: readonly (readonly string[])[],
+  { hasFigures = false }: { readonly hasFigures?: boolean } = {},
+): string {
+  const rules = headings.map((_, column) => (hasFigures && column > 0 ? "--:" : "---"));
+  return [headings, rules, ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }

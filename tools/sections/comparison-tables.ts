@@ -232,4 +232,13 @@ export const COMPARISON_TABLES: Readonly<Record<string, FigureTable>> = {
       "Kvorum with limits": { show: "Kvorum with limits" },
     },
   },
+  "tenants-cpu": {
+    corner: "Policy",
+    report: "tenants",
+    rows: subjects({
+      "1,000 tenants, each below half of its quotas": "1,000 tenants under quotas",
+      "Every write audited": "every write audited",
+    }),
+    columns: { "CPU time per put, relative to no policy": { show: "Ratio" } },
+  },
 };

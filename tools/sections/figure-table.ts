@@ -1,4 +1,5 @@
-import { figureText, storedRows, type ReportRow } from "../pictures/stored-report.ts";
+import { figureText, serverRows, storedRows, type ReportRow } from "../pictures/stored-report.ts";
+import { table } from "../reference/markdown.ts";
 
 /** Selects a figure of a report in test/bench/results. A cell combines what its table, its row and its column select. */
 export interface Selector {
@@ -33,21 +34,15 @@ export function figureTable({ corner, rows, columns, ...shared }: FigureTable): 
     ...Object.keys(columns).filter((_, column) => cells.every((row) => row[column] === "")),
   ];
   if (empty.length > 0) throw new Error(`the stored reports have no figure for "${empty.join('", "')}"`);
-  return [
-    [corner, ...Object.keys(columns)],
-    ["---", ...Object.keys(columns).map(() => "--:")],
-    ...Object.keys(rows).map((label, row) => [label].concat(cells[row] ?? [])),
-  ]
-    .map((line) => `| ${line.join(" | ")} |`)
-    .join("\n");
+  const lines = Object.keys(rows).map((label, row) => [label].concat(cells[row] ?? []));
+  return table([corner, ...Object.keys(columns)], lines, { hasFigures: true });
 }
 
 function cellText({ report = "", section, subject, figure = "", show = "pair" }: Selector): string {
   const rows = storedRows(report).filter((row) => row.subject === subject && (section ?? row.section) === row.section);
-  // The report of the faults has a row for each server, and the others have a row for each figure.
-  const [kvorum, etcd] = ["Kvorum", "etcd"].map((server) => rows.find(({ cells }) => cells["Server"] === server));
-  if (kvorum && etcd) return `${figureText(kvorum, figure)} / ${figureText(etcd, figure)}`;
-  const row = rows.find(({ cells }) => cells["Figure"] === figure);
+  const servers = serverRows(rows);
+  if (servers) return `${figureText(servers.Kvorum, figure)} / ${figureText(servers.etcd, figure)}`;
+  const row = rows.find(({ cells }) => (cells["Figure"] ?? "") === figure);
   if (row === undefined) return "";
   return show === "pair" ? `${figureText(row, "Kvorum")} / ${figureText(row, "etcd")}` : withRange(row, show);
 }
