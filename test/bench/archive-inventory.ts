@@ -42,7 +42,10 @@ async function measure() {
     archiveState(inventory.catalog, 1);
   }
   const { length } = inventory.catalog.segments;
-  verdicts.report(`${length} segments add ${(peakMib() - initialPeakMib).toFixed(0)} MiB to the peak RSS`);
+  const addedMib = peakMib() - initialPeakMib;
+  verdicts.report(`${length} segments add ${addedMib.toFixed(0)} MiB to the peak RSS`);
+  // The benchmark `archive` runs this file as its child.
+  if (process.send) await new Promise((resolve) => process.send(addedMib, resolve));
   verdicts.check(length === SEGMENT_COUNT, `the inventory has each of the ${SEGMENT_COUNT} segments once`);
 }
 

@@ -1,7 +1,7 @@
-import { spawn } from "node:child_process";
+import { fork, spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempDisposableSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,6 +12,7 @@ import { VolumeStore } from "../../operator/backup/store/volume-store.ts";
 import { hexId } from "../../operator/types/hex-id.ts";
 import { Client } from "../../server/client/client.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
+import { OPERATOR_NODE_FLAGS } from "../../tools/build/launcher.ts";
 import { etcdBinaries } from "../../tools/programs/etcd-binaries.ts";
 import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
@@ -20,12 +21,25 @@ import { freePorts } from "../support/network/free-ports.ts";
 import { processCpuSeconds, processMemory } from "../support/processes/process-stats.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
+import { parseContender, KVORUM } from "./shared/contender.ts";
 import { countOption } from "./shared/numbers.ts";
+import { OUT, roundsOption } from "./shared/options.ts";
+import { writeResults } from "./shared/result-files.ts";
+import { describeSetup } from "./shared/setup.ts";
+import { median } from "./shared/summary.ts";
+import { formatNumber, markdownTable } from "./shared/table.ts";
 
 const DESCRIPTION = `Measures the archiver and a rebuild, with values of 1 KiB and an encrypted store in a folder:
-1. The members' CPU time under a fixed rate of puts, alternately without and with the archiver, and the archiver's memory.
-2. The writes that are lost when the members and the archiver are killed under that load.
-3. The time and memory of a rebuild from a backup of --keys keys and --events later puts.`;
+  load       the members' CPU time under a fixed rate of puts, without and with the archiver, the archiver's memory,
+             and the writes that are lost when the members and the archiver are killed
+  rebuild    the time and memory of a rebuild from a backup of --keys keys and --events later puts
+  inventory  the memory of the archiver's list of segments, with a segment for every ten seconds`;
+
+const PARTS = {
+  load: (round) => withCluster(`load-${round}`, size, measureUnderLoad),
+  rebuild: (round) => withCluster(`rebuild-${round}`, 1, measureRebuild),
+  inventory: measureInventory,
+};
 
 const {
   keys,
@@ -34,13 +48,17 @@ const {
   seconds,
   members: size,
   only,
+  rounds,
+  out,
 } = suiteCommand("archive", DESCRIPTION)
   .addOption(countOption("--keys <n>", "keys in the backup", 1_000_000))
   .addOption(countOption("--events <n>", "puts after the backup", 1_000_000))
   .addOption(countOption("--rate <n>", "puts per second of the load", 5000))
   .addOption(countOption("--seconds <n>", "length of each timed load", 20))
   .addOption(countOption("--members <n>", "members under the load", 1))
-  .addOption(new Option("--only <part>", "only 1 and 2, or only 3").choices(["load", "rebuild"]))
+  .addOption(new Option("--only <part>", "only this part").choices(Object.keys(PARTS)))
+  .addOption(roundsOption(3))
+  .addOption(OUT)
   .parse()
   .opts();
 const LONG_TIMEOUT = { timeoutMs: 300_000 };
@@ -52,12 +70,34 @@ mkdirSync(root);
 writeFileSync(keyFile, await generateIdentity());
 const STORE_FLAGS = [`--store=file://${root}`, `--encryption-key-file=${keyFile}`];
 
+/** The values of all rounds, by the figure's label. */
+const figures = new Map();
+
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
   using _ = folder;
-  if (only !== "rebuild") await withCluster("load", size, measureUnderLoad);
-  if (only !== "load") await withCluster("rebuild", 1, measureRebuild);
+  const workload = [
+    ["Load", `${rate} puts per second on a cluster of ${size}, for ${seconds} s`],
+    ["Rebuild", `A backup of ${keys} keys, and ${events} events on ${keys / 10} of them`],
+    ["Rounds", String(rounds)],
+  ];
+  const command = "npm run verify -- archive";
+  const setup = describeSetup([parseContender(KVORUM, "kvorum")], workload, "etcd's `benchmark`", command);
+  for (let round = 1; round <= rounds; round++)
+    for (const part of only ? [only] : Object.keys(PARTS)) await PARTS[part](round);
+  const rows = Array.from(figures, ([label, values]) =>
+    [label].concat([median(values), Math.min(...values), Math.max(...values)].map(formatNumber)),
+  );
+  const tables = [markdownTable(["", ""], setup), markdownTable(["Measurement", "Median", "Lowest", "Highest"], rows)];
+  const text = `${["# The archiver", ...tables].join("\n\n")}\n`;
+  const json = { setup: Object.fromEntries(setup), figures: Object.fromEntries(figures) };
+  console.log(`\n${text}\n${writeResults(out, only ? `archive-${only}` : "archive", text, json)}`);
 });
+
+function record(label, value) {
+  figures.set(label, [...(figures.get(label) ?? []), value]);
+  verdicts.report(`${label}: ${formatNumber(value)}`);
+}
 
 async function withCluster(name, members, use) {
   const cluster = await Cluster.create({
@@ -124,7 +164,7 @@ function startLoad({ cluster }, total) {
   return spawn(join(etcdBinaries(), "benchmark"), args, { stdio: "ignore" });
 }
 
-/** Runs the load, and returns a text with the members' CPU time per put in microseconds and the achieved rate. */
+/** Runs the load, and returns the members' CPU time per put and the achieved rate. */
 async function timedLoad(bench, durationSeconds = seconds) {
   const totalCpuSeconds = () => bench.cluster.members.reduce((sum, { pid }) => sum + processCpuSeconds(pid), 0);
   const revisionBefore = await currentRevision(bench.client);
@@ -135,22 +175,28 @@ async function timedLoad(bench, durationSeconds = seconds) {
   const cpuMicros = (1e6 * (totalCpuSeconds() - cpuSecondsBefore)) / total;
   const applied = (await currentRevision(bench.client)) - revisionBefore;
   verdicts.check(applied === total, `the cluster applied ${applied} of the load's ${total} puts`);
-  return `${cpuMicros.toFixed(0)} µs of the members' CPU for each put, at ${perSecond.toFixed(0)} a second`;
+  return { cpuMicros, perSecond };
+}
+
+function recordLoad(condition, { cpuMicros, perSecond }) {
+  record(`members' CPU time per put ${condition}, µs`, cpuMicros);
+  record(`puts per second ${condition}`, perSecond);
 }
 
 async function measureUnderLoad(bench) {
   await timedLoad(bench, 10);
-  for (const round of [1, 2]) {
-    verdicts.report(`without the archiver: ${await timedLoad(bench)}`);
-    const archiver = await startArchiver(bench, `round-${round}`);
-    const cost = await timedLoad(bench);
-    const lagRevisions = (await currentRevision(bench.client)) - (await lastSegment(bench.name, `round-${round}`)).last;
-    verdicts.report(
-      `with the archiver: ${cost}; it peaked at ${archiver.peakMib.toFixed(0)} MiB, and ended ${lagRevisions} writes behind`,
-    );
-    archiver.child.kill("SIGTERM");
-    await archiver.exit;
-  }
+  recordLoad("without the archiver", await timedLoad(bench));
+  const archiver = await startArchiver(bench, "load");
+  recordLoad("with the archiver", await timedLoad(bench));
+  record("archiver's peak RSS under the load, MiB", archiver.peakMib);
+  const lagRevisions = (await currentRevision(bench.client)) - (await lastSegment(bench.name, "load")).last;
+  record("writes that the archive lacks at the load's end", lagRevisions);
+  archiver.child.kill("SIGTERM");
+  await archiver.exit;
+  await measureLoss(bench);
+}
+
+async function measureLoss(bench) {
   const archiver = await startArchiver(bench, "loss");
   const writes = [];
   // Write slowly, so that each archive segment is uploaded when its period ends and not because it is full. The
@@ -162,9 +208,7 @@ async function measureUnderLoad(bench) {
   const { last } = await lastSegment(bench.name, "loss");
   const lost = writes.filter(([, revision]) => revision > last);
   verdicts.check(lost.length < writes.length, "the archive has writes of the period before the kill");
-  verdicts.report(
-    `after the members and the archiver are killed, the archive lacks the last ${((lost.at(-1)?.[0] - lost[0]?.[0]) / 1000 || 0).toFixed(1)} s of writes`,
-  );
+  record("writes lost with the members and the archiver, s", (lost.at(-1)?.[0] - lost[0]?.[0]) / 1000 || 0);
 }
 
 /** Writes `count` values of 1 KiB. Half of each value is random. */
@@ -187,7 +231,7 @@ async function write({ client }, count, keyForIndex) {
   await Promise.all([writer(), writer(), writer(), writer()]);
 }
 
-async function backUp({ name }, backup, uid, source) {
+async function backUp({ name }, label, backup, uid, source) {
   const startMs = performance.now();
   const identityFlags = [`--key=ns/${name}/${uid}/${backup}/snapshot.db`, `--backup=${backup}`, `--cluster-uid=${uid}`];
   const job = startOperatorCommand(
@@ -200,7 +244,8 @@ async function backUp({ name }, backup, uid, source) {
   const [status] = await job.exit;
   if (!verdicts.check(status === 0, `the backup "${backup}" was stored and read back`))
     throw new Error("a backup failed");
-  return `${((performance.now() - startMs) / 1000).toFixed(0)} s, peak ${job.peakMib.toFixed(0)} MiB`;
+  record(`${label}, s`, (performance.now() - startMs) / 1000);
+  record(`${label}, peak RSS MiB`, job.peakMib);
 }
 
 async function measureRebuild(bench) {
@@ -210,9 +255,7 @@ async function measureRebuild(bench) {
     LONG_TIMEOUT,
   );
   const archiver = await startArchiver(bench, "uid");
-  verdicts.report(
-    `an ordinary backup of ${keys} keys: ${await backUp(bench, "base", "uid", `--endpoint=${bench.cluster.endpoints[0]}`)}`,
-  );
+  await backUp(bench, "ordinary backup", "base", "uid", `--endpoint=${bench.cluster.endpoints[0]}`);
   await write(bench, events, (n) => (n * 7919) % (keys / 10));
   const revision = await currentRevision(bench.client);
   await waitUntil(
@@ -222,8 +265,17 @@ async function measureRebuild(bench) {
   );
   archiver.child.kill("SIGTERM");
   await Promise.all([archiver.exit, bench.cluster.member(0).kill()]);
-  verdicts.report(`the archiver peaked at ${archiver.peakMib.toFixed(0)} MiB during the bulk load`);
-  verdicts.report(
-    `a rebuild with ${events} events on ${keys / 10} keys: ${await backUp(bench, "all", "from-archive", "--from-archive={}")}`,
-  );
+  record("archiver's peak RSS under transactions of 100 puts, MiB", archiver.peakMib);
+  await backUp(bench, "rebuild", "all", "from-archive", "--from-archive={}");
+  rmSync(join(root, "ns", bench.name), { recursive: true });
+}
+
+async function measureInventory() {
+  for (const days of [7, 30]) {
+    const options = { execArgv: OPERATOR_NODE_FLAGS, stdio: ["ignore", "ignore", "inherit", "ipc"] };
+    const child = fork(join(import.meta.dirname, "archive-inventory.ts"), [String(days)], options);
+    child.on("message", (addedMib) => record(`list of ${days} days, MiB`, addedMib));
+    const [status] = await once(child, "close");
+    verdicts.check(status === 0, `the list of ${days} days has every segment once`);
+  }
 }

@@ -11,14 +11,16 @@ const GO_CLIENT = `etcd's Go client ${NEWER_ETCD}`;
 export type Setup = readonly (readonly [name: string, value: string])[];
 
 /** Returns the command, the versions and the hardware as table rows. Throws if a server cannot be started. */
-export function describeSetup(contenders: readonly Contender[], workload: Setup, client: string = GO_CLIENT): Setup {
+export function describeSetup(
+  contenders: readonly Contender[],
+  workload: Setup,
+  client: string = GO_CLIENT,
+  command: string = "npm run bench --",
+): Setup {
   const memory = `${(totalmem() / 1024 ** 3).toFixed(0)} GiB of memory`;
   const commit = spawnSync("git", ["describe", "--always", "--dirty"], { cwd: repositoryRoot, encoding: "utf8" });
   return [
-    [
-      "Command",
-      `\`${["npm run bench --", ...process.argv.slice(2).map(shellQuote)].join(" ").replaceAll("|", "\\|")}\``,
-    ],
+    ["Command", `\`${[command, ...process.argv.slice(2).map(shellQuote)].join(" ").replaceAll("|", "\\|")}\``],
     ["Date", new Date().toISOString()],
     ["Checkout", commit.status === 0 ? commit.stdout.trim() : "unknown"],
     ...workload,
