@@ -20,6 +20,7 @@ import { blockRestart } from "./cluster/lifecycle/template-fit.ts";
 import { podAt } from "./cluster/member-pod.ts";
 import { freeSpace } from "./cluster/space/free-space.ts";
 import { awaitExpansion } from "./cluster/storage/await-expansion.ts";
+import { correctNewClaims } from "./cluster/storage/correct-new-claims.ts";
 import { renewVolumes } from "./cluster/storage/renew-volumes.ts";
 import { adoptPods } from "./cluster/storage/replace-stateful-set.ts";
 import { steadyState } from "./cluster/steady-state.ts";
@@ -75,6 +76,7 @@ function planGuarded(observation: Observation): Decision {
 function planPodsAndMembers(observation: Observation): Decision {
   return (
     adoptPods(observation) ??
+    correctNewClaims(observation) ??
     takeOver(observation) ??
     unlessFirstPodRefused(observation, replaceData(observation, planLifecycle)) ??
     recover(observation, planLifecycle(observation))

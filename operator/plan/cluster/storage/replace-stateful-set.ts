@@ -3,7 +3,6 @@ import { templateTooSmall } from "../lifecycle/template-fit.ts";
 import { precedingUpgrade } from "../lifecycle/upgrade-order.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { Observation, Pod } from "../observation.ts";
-import type { QuorateObservation } from "../quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { dataTooLarge } from "../space/lower-quota.ts";
 
@@ -13,7 +12,7 @@ const MESSAGE = "replacing the StatefulSet to change its claim template; the pod
  * Deletes a StatefulSet whose immutable claim template is outdated, and leaves its pods running. `adoptPods` creates
  * the next one.
  */
-export function replaceStatefulSet(observation: QuorateObservation): Decision | undefined {
+export function replaceStatefulSet(observation: Observation): Decision | undefined {
   const { statefulSet } = observation;
   // Wait while another cluster is due to upgrade first, because a new StatefulSet would get the upgraded operator's pod
   // template.
