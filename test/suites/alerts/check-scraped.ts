@@ -9,7 +9,7 @@ import { Cluster } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { BUCKET, etcdBackupSchedule, etcdBackupStore, etcdCluster } from "../../support/operator/operator-objects.ts";
-import { expressionsIn, Prometheus, selectorsOf } from "../../support/metrics/prometheus.ts";
+import { expressionsIn, needsStandby, Prometheus, selectorsOf } from "../../support/metrics/prometheus.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
@@ -153,6 +153,7 @@ async function generateTraffic(cluster: Cluster, prometheus: Prometheus): Promis
   client.close();
 }
 
+/** The cluster has no standby, so standby-metrics.test.ts checks the series of the queries that need one. */
 async function checkQueries(verdicts: Verdicts, chart: RenderedChart, prometheus: Prometheus): Promise<void> {
   const evaluated = await prometheus.rules();
   for (const { alert, expr } of chart.rules) {
@@ -162,12 +163,12 @@ async function checkQueries(verdicts: Verdicts, chart: RenderedChart, prometheus
       selectorsOf(expr).map((selector) => prometheus.count(selector.replace(/, reason[=!~]+"[^"]*"/, ""))),
     );
     verdicts.check(
-      health === "ok" && counts.length > 0 && !counts.includes(0),
+      health === "ok" && counts.length > 0 && (needsStandby(expr) || !counts.includes(0)),
       `${alert} is evaluated, and its selectors find ${counts.join(", ")} series ${lastError}`,
     );
   }
   for (const query of expressionsIn(chart.dashboard, VARIABLES)) {
     const count = await prometheus.count(query);
-    verdicts.check(count > 0, `the dashboard gets ${String(count)} series from ${query}`);
+    verdicts.check(count > 0 || needsStandby(query), `the dashboard gets ${String(count)} series from ${query}`);
   }
 }

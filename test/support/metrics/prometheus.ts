@@ -102,6 +102,11 @@ export function selectorsOf(expression: string): readonly string[] {
   return [...new Set(Array.from(found, ([text]) => text))];
 }
 
+/** Checks whether a query selects series that only a cluster with a partner has. */
+export function needsStandby(expression: string): boolean {
+  return /kvorum_cluster_standby_|type="(?:StandbyInSync|FailoverPossible)"/.test(expression);
+}
+
 /** Returns every `expr` in a JSON value, with Grafana's variables substituted. */
 export function expressionsIn(value: unknown, variables: Readonly<Record<string, string>>): readonly string[] {
   if (typeof value !== "object" || value === null) return [];
