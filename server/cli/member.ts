@@ -1,5 +1,4 @@
 import type { Command } from "commander";
-import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Config } from "../config/config.ts";
 import type { ServerUrl } from "../config/values/server-url.ts";
 import { PermitKey } from "../host/credentials/permit-key.ts";
@@ -33,6 +32,7 @@ import { onShutdownSignal } from "../main/signals.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { PodAddresses } from "../transport/pod-addresses.ts";
 import { siteReport } from "../main/pod/site-report.ts";
+import { startFields } from "../main/start-fields.ts";
 import type { Node } from "../node/node.ts";
 
 interface MemberFlags {
@@ -185,14 +185,10 @@ async function superviseMember(
 
 function logStart(logger: Logger, config: Config, recipient: PermitRecipient): void {
   logger.info("starting a member under the operator", {
-    "etcd-version": config.compatibility.version,
-    "kvorum-version": KVORUM_VERSION,
-    "node-version": process.version,
+    ...startFields(config),
     "cluster-uid": recipient.clusterUid,
     "pod-name": recipient.podName,
     "pod-uid": recipient.podUid,
-    "data-dir": config.dataDir,
-    "max-request-bytes": config.maxRequestBytes,
   });
 }
 
