@@ -20,9 +20,11 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   for (let tries = 0; ports.length < count; tries++) {
     if (tries > LAST_PORT - FIRST_PORT) throw new Error(`no ${String(count)} free ports`);
     port = port >= LAST_PORT ? FIRST_PORT : port + 1;
-    if (allocatedPorts.has(port) || !(await isFree(port))) continue;
+    if (allocatedPorts.has(port)) continue;
+    // Reserve the port before the probe, or a concurrent test could take it meanwhile.
     allocatedPorts.add(port);
-    ports.push(port);
+    if (await isFree(port)) ports.push(port);
+    else allocatedPorts.delete(port);
   }
   return ports;
 }
