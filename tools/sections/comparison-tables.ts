@@ -4,7 +4,7 @@ import { RATIO, type FigureTable, type Selector } from "./figure-table.ts";
 export const STEADY = {
   one: { report: "steady-one-three", subject: "one member, 500 updates per second" },
   three: { report: "steady-one-three", subject: "three members, 150 updates per second" },
-  zones: { report: "steady-zones", subject: "three members, mutual TLS, 2 ms apart, 75 updates per second" },
+  zones: { report: "steady-zones", subject: "three members, 2 ms apart, 75 updates per second" },
   regions: { report: "steady-regions", subject: "three members, 10 ms apart, 100 updates per second" },
   lists: { report: "steady-lists", subject: "three members with lists, 50 updates per second" },
 } as const;

@@ -32,6 +32,7 @@ export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
       "CPU time under [a real control plane](performance/control-plane.md)": PLANE_CPU,
       "Memory under it": PLANE_MEMORY,
       "CPU time of three members under [steady traffic](performance/steady.md)": { ...STEADY.three, ...cpu },
+      "Their memory": { ...STEADY.three, ...FIGURES.memory },
       "The median time of an update in it": { ...STEADY.three, figure: "update, median ms" },
       "The time of a namespace list under light load": { ...STEADY.lists, ...list },
       "The time until [1,000 clients](performance/crowds.md) are served after a follower is killed": {
