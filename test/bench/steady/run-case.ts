@@ -15,8 +15,9 @@ import { UsageMeter } from "./usage-meter.ts";
 /** The connections of a fill, and those of the driver's step `steady`. */
 export const API_SERVERS = 3;
 const AGING_CLIENTS = 16;
-/** kubeadm sets this flag. */
-const PROGRESS_FLAG = "--watch-progress-notify-interval=5s";
+/** kubeadm sets this interval. */
+const PROGRESS_SECONDS = 5;
+const PROGRESS_FLAG = `--watch-progress-notify-interval=${String(PROGRESS_SECONDS)}s`;
 /** The figures that have a meaning without updates. */
 const IDLE_FIGURES = new Set(["cpuPercent", "wakeUpsPerSecond", "anonymousMib", "progressPerSecond"]);
 const MIN_QUOTA_BYTES = 8 * 1024 ** 3;
@@ -87,6 +88,8 @@ export async function* runCase(
   const load = await supervise(`steady load, ${server.label}`, members, () =>
     driver(endpoints.join(","), "api-servers", steadyCase.agingUpdates === 0 ? 1 : AGING_CLIENTS),
   );
+  if (steadyCase.rate === 0 && steadyCase.seconds > 3 * PROGRESS_SECONDS && load["progressPerSecond"] === 0)
+    throw new Error(`${server.label} sent no progress notifications, so its idle cost is not comparable`);
   const figures = Object.entries({ ...load, ...must(usage) }).filter(
     ([name]) => steadyCase.rate > 0 || IDLE_FIGURES.has(name),
   );

@@ -86,6 +86,10 @@ func (l *steadyLoad) startAPITraffic(ctx context.Context) (steadyTraffic, error)
 		}
 		t.servers = append(t.servers, server)
 	}
+	// etcd sends no progress notification to a watch until the store has reached its start revision.
+	if _, err := l.connection(0).Put(ctx, writerKey, "x"); err != nil {
+		return steadyTraffic{}, err
+	}
 	return steadyTraffic{update: t.write, addFigures: t.countExpiredEvents, sideLoads: []sideLoad{
 		l.namespaceLists(t.pods, l.listRate, func(number int) *clientv3.Client { return t.server(number).clients[t.pods] }),
 		{"a read or a progress request", l.rate * otherCallsPer100Writes / 100, t.otherCall},
