@@ -125,6 +125,14 @@ describe("watchers", () => {
     expect(sink.received).toEqual(["2 a=1", "3 b=2", "4 a=3", "5 b=4"]);
   });
 
+  test("a watcher of a future revision gets no progress that would make its client resume earlier", () => {
+    testMachine.put("a", "1");
+    const [next, later] = [watch(3, new TestSink()), watch(4, new TestSink())];
+    expect([next.isSynced, later.isSynced]).toEqual([true, false]);
+    testMachine.put("a", "2");
+    expect(later.isSynced).toBe(true);
+  });
+
   test("one pass delivers the history that existed when it began, although flushes end during its scans", async () => {
     testMachine.put("a", "1");
     await flusher.flush();
