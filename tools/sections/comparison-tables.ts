@@ -1,6 +1,6 @@
 import { RATIO, type FigureTable, type Selector } from "./figure-table.ts";
 
-/** The cases of `steady` in their reports. */
+/** The cases of `steady` that measure latency, in their reports. */
 export const STEADY = {
   one: { report: "steady-one-three", subject: "one member, 500 updates per second" },
   three: { report: "steady-one-three", subject: "three members, 150 updates per second" },
@@ -8,6 +8,10 @@ export const STEADY = {
   regions: { report: "steady-regions", subject: "three members, 10 ms apart, 100 updates per second" },
   lists: { report: "steady-lists", subject: "three members with lists, 50 updates per second" },
 } as const;
+
+/** The cases of `steady` that measure the cost of a small cluster. */
+const SMALL = { report: "steady-small", subject: "one member with a small store, 100 updates per second" };
+const IDLE = { report: "steady-idle", subject: "three idle members" };
 
 /** The figures that several tables show. */
 export const FIGURES = {
@@ -56,6 +60,17 @@ const RESTART = "restart after kill -9";
 export const COMPARISON_TABLES: Readonly<Record<string, FigureTable>> = {
   steady: { corner: "Kvorum / etcd 3.7.4", ...steady },
   "steady-ratios": { corner: "Kvorum ÷ etcd", ...steady, ...RATIO },
+  "small-clusters": {
+    corner: "A member",
+    rows: {
+      "`small`: anonymous memory, MiB": { ...SMALL, ...FIGURES.memory },
+      "The same after the rest": { ...SMALL, figure: "the same after the quiet time, MiB" },
+      "`small`: CPU, % of a core": { ...SMALL, ...FIGURES.cpu },
+      "`idle`: anonymous memory, MiB": { ...IDLE, ...FIGURES.memory },
+      "`idle`: CPU, % of a core": { ...IDLE, ...FIGURES.cpu },
+    },
+    columns: { "Kvorum / etcd 3.7.4": {}, Ratio: RATIO },
+  },
   "control-plane": {
     corner: "Kvorum / etcd 3.7.4",
     report: "control-plane",
