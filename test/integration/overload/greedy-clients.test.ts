@@ -89,10 +89,10 @@ test("a client that reads its responses gets all of them, even if together they 
   expect(new Set(await Promise.all(Array.from({ length: 1800 }, read)))).toEqual(new Set([1n]));
 });
 
-test("large writes trigger a compaction of the in-memory log long before the snapshot count is reached", async () => {
+test("large writes trigger a snapshot long before the snapshot count is reached", async () => {
   const { member } = await startSmallMember();
   await putLarge(member.client, 45);
-  await member.logged("compacted Raft logs", 60_000);
+  await member.logged("saved snapshot", 60_000);
 });
 
 test("unread snapshots on one connection do not starve another connection from the same host", async () => {
