@@ -87,8 +87,9 @@ test("a standby ignores its removal by an older copy, follows the true history a
   const restoreOlder = await copyVolume(primary);
   await write(primary, "a", 9);
   await expect.poll(() => localKeys(standby)).toHaveLength(9);
-  const restoreTrue = await copyVolume(primary);
+  // The primary begins a term after the copy. If the standby received that term, the copy would be an older one too.
   await standby.server.kill();
+  const restoreTrue = await copyVolume(primary);
   await restoreOlder();
   await east.operator.remove(id);
   await restart(standby);
