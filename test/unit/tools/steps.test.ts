@@ -53,8 +53,8 @@ test.each([
 });
 
 test.each([
-  ["test/suites/catch-up/", "one of catch-up-short, catch-up, absence"],
-  ["test/suites/fuzz/mutate.ts", "one of fuzz-short, fuzz"],
+  ["test/suites/catch-up/", "one of catch-up, absence, catch-up-short"],
+  ["test/suites/fuzz/mutate.ts", "one of fuzz, fuzz-short"],
   ["crash-short", '"npm run verify -- crash-short"'],
   ["test/unit/rfat", "check its spelling"],
   ["server/raft/", "name a test file"],

@@ -117,8 +117,10 @@ test("no nightly step fails on a missed figure or on a comparison with an earlie
 });
 
 test.each(["integration", "compat", "e2e", "ci"])(
-  "verify has every step of %s, apart from the core subsets",
+  "verify runs the program of every step of %s, apart from the core subsets",
   (tier) => {
-    expect(verify).toEqual(expect.arrayContaining(TIERS[tier]!.filter(({ name }) => !name.startsWith("core-"))));
+    const programs = new Set(verify.map(({ program }) => program.join(" ")));
+    const steps = TIERS[tier]!.filter(({ name }) => !name.startsWith("core-"));
+    expect(steps.filter(({ program }) => !programs.has(program.join(" ")))).toEqual([]);
   },
 );

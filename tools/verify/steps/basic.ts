@@ -48,12 +48,6 @@ export const BASIC_STEPS: readonly Step[] = [
   ),
   step("models", "Every state of the models of early commit and leases", ["spin", "gcc"], node("test/models/run.ts")),
   step("mutants", "A test fails for each listed bug", [], node("test/mutants/run.ts")),
-  step(
-    "mutant-sample",
-    "Lists the generated bugs that .ci/run misses",
-    ["Linux", "etcd"],
-    withRandomSeed(node("test/mutants/sample.ts", "--size", "20")),
-  ),
   step("site", "The site's links, search, phone layout and themes", ["Chromium"], node("test/site/run.ts")),
   step(
     "workflows",

@@ -125,12 +125,6 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     suite(CONVERSION, "--only", "full-disk"),
   ),
   step(
-    "control-plane-short",
-    "A short run of control-plane",
-    ["Linux", "Kubernetes"],
-    suite("control-plane/control-plane", "--minutes", "2", "--deployments", "10", "--rounds", "4"),
-  ),
-  step(
     "control-plane",
     "A Kubernetes control plane on members that are killed",
     ["Linux", "Kubernetes"],

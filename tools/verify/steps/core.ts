@@ -1,4 +1,4 @@
-import { node, step, testFiles, withoutEtcd, type Step } from "../step.ts";
+import { node, step, suite, testFiles, withoutEtcd, type Step } from "../step.ts";
 import { PROCESS_NEEDS } from "./server.ts";
 
 const PROCESS_FILES = [
@@ -26,7 +26,7 @@ const BESIDE_ETCD_FILES = [
   "test/conformance/snapshot/",
 ];
 
-/** The parts of other steps that `.ci/run` has time for. They guard the data and etcd's main behavior. */
+/** The parts of other steps that the shorter tiers have time for. `verify` runs the whole steps instead. */
 export const CORE_STEPS: readonly Step[] = [
   step(
     "core-simulations",
@@ -55,4 +55,26 @@ export const CORE_STEPS: readonly Step[] = [
     ["root", "Kubernetes"],
     node("test/e2e/run.ts", "--scenario", "create,lose-disk"),
   ),
+  step("crash-short", "A short run of crash", ["Linux", "strace"], suite("crash/crash", "--kills", "12")),
+  step(
+    "catch-up-short",
+    "A short run of catch-up",
+    ["Linux"],
+    suite("catch-up/catch-up", "--keys", "20000", "--rounds", "0"),
+  ),
+  step("fuzz-short", "A short run of fuzz", ["Linux"], suite("fuzz/fuzz", "--cases", "10000")),
+  step(
+    "control-plane-short",
+    "A short run of control-plane",
+    ["Linux", "Kubernetes"],
+    suite("control-plane/control-plane", "--minutes", "2", "--deployments", "10", "--rounds", "4"),
+  ),
+  step(
+    "chart",
+    "The chart on the oldest and the selected Kubernetes",
+    ["Linux", "etcd", "Kubernetes"],
+    suite("chart/every-kubernetes"),
+  ),
+  step("alert-rules", "The chart's alerts on made-up series", ["Linux"], suite("alerts/alerts", "--rules-only")),
+  step("scenarios-short", "The operator's main scenarios", ["root", "Kubernetes"], node("test/e2e/run.ts")),
 ];

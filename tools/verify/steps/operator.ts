@@ -12,12 +12,6 @@ export const OPERATOR_STEPS: readonly Step[] = [
     suite("crd-validation/crd-validation"),
   ),
   step(
-    "chart",
-    "The chart on the oldest and the selected Kubernetes",
-    ["Linux", "etcd", "Kubernetes"],
-    suite("chart/every-kubernetes"),
-  ),
-  step(
     "every-kubernetes",
     "The chart and the CRDs on every supported Kubernetes",
     ["root", "etcd", "Kubernetes"],
@@ -29,7 +23,6 @@ export const OPERATOR_STEPS: readonly Step[] = [
     ["Linux", "etcd", "Kubernetes", "git"],
     suite("chart/chart-upgrade"),
   ),
-  step("alert-rules", "The chart's alerts on made-up series", ["Linux"], suite("alerts/alerts", "--rules-only")),
   step("alerts", "The chart's alerts and dashboard on a real Prometheus", ["Linux", "etcd"], suite("alerts/alerts")),
   step(
     "applications-1.34",
@@ -111,7 +104,6 @@ export const OPERATOR_STEPS: readonly Step[] = [
     ["root", "Kubernetes"],
     node("tools/kubernetes/smoke.ts"),
   ),
-  step("scenarios-short", "The operator's main scenarios", ["root", "Kubernetes"], node(E2E)),
   {
     ...step("scenarios", "Every scenario without a step of its own", ["root", "Kubernetes"], node(E2E)),
     parts: { flag: "--scenario" },

@@ -34,7 +34,6 @@ export const SERVER_STEPS: readonly Step[] = [
   ),
   step("permits", "The bootstrap protocol of the operator's pods", ["Linux"], suite("permits/permits")),
   step("membership", "Scaling and replacement under load", ["Linux"], suite("membership/membership")),
-  step("crash-short", "A short run of crash", ["Linux", "strace"], suite("crash/crash", "--kills", "12")),
   step(
     "crash",
     "Members that are killed under load lose no write",
@@ -66,12 +65,6 @@ export const SERVER_STEPS: readonly Step[] = [
     withRandomSeed(withEnv("KVORUM_DAMAGE_RUNS=600", testFiles("random-damage"))),
   ),
   step(
-    "catch-up-short",
-    "A short run of catch-up",
-    ["Linux"],
-    suite("catch-up/catch-up", "--keys", "20000", "--rounds", "0"),
-  ),
-  step(
     "catch-up",
     "A follower installs a snapshot under writes",
     ["Linux"],
@@ -84,7 +77,6 @@ export const SERVER_STEPS: readonly Step[] = [
     ["Linux", "etcd", "curl", "openssl", "strace"],
     suite("troubleshooting/troubleshooting"),
   ),
-  step("fuzz-short", "A short run of fuzz", ["Linux"], suite("fuzz/fuzz", "--cases", "10000")),
   step("fuzz", "Malformed input neither crashes nor changes a member", ["Linux"], suite("fuzz/fuzz")),
   step(
     "hang-ups",
