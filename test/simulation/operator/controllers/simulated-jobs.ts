@@ -74,6 +74,12 @@ export class SimulatedJobs {
         this.#objects.patch("jobs", job.metadata.name, { metadata: { finalizers: [] } });
         return `${job.metadata.name} is gone`;
       }
+      const completedAt = status.conditions?.find(({ type }) => type === "Complete")?.lastTransitionTime ?? "";
+      const isExpired = this.#nowMs() >= Date.parse(completedAt) + job.spec.ttlSecondsAfterFinished * 1000;
+      if (isExpired && job.metadata.deletionTimestamp === undefined) {
+        this.#objects.delete("jobs", job.metadata.name);
+        return `${job.metadata.name} has expired`;
+      }
       // A Job with a pod failure policy replaces a pod only once it has stopped.
       const isStranded = pod?.metadata.finalizers?.includes(DEAD_KUBELET) === true;
       if (isTrue(status.conditions, "Complete") || hasFailed || isStranded || this.#isStuck(pod)) continue;

@@ -256,7 +256,7 @@ export class SimulatedMembers {
             : { canPromote: true }),
         },
         dataFormat: disk.dataFormat ?? 1,
-        lastEntry: { index: APPLIED_INDEX + (disk.unappliedEntries ?? 0), term: 2 },
+        lastEntry: { index: APPLIED_INDEX + (disk.history?.length ?? 0) + (disk.unappliedEntries ?? 0), term: 2 },
         space: this.space.report(memberId),
         policy: process.policy && {
           checksum: process.policy.file && hash("sha256", process.policy.file),

@@ -55,6 +55,16 @@ export class DisasterMoves {
       : undefined;
   }
 
+  /** Checks whether a running member of the site hears from this cluster's leader. */
+  isFollowing(name, raft) {
+    const { members } = this.#simulation;
+    return members.processes
+      .values()
+      .some(
+        (process) => process.cluster === name && members.raftOf(process) === raft && raft.serves(process.disk.memberId),
+      );
+  }
+
   /** Returns the disks of the claims that are not being deleted. */
   disks(name) {
     const staying = this.claims(name).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
@@ -114,7 +124,10 @@ export class DisasterMoves {
   }
 
   async loseSite(name) {
+    const { objects } = this.#simulation;
     await this.deleteSite(name);
+    for (const { metadata } of objects.list("jobs"))
+      if (metadata.labels[LABELS.cluster] === name) objects.delete("jobs", metadata.name);
     this.#deleteClaims(this.claims(name));
     await this.#settle();
   }

@@ -1,7 +1,7 @@
 import { BrokenRule, GRACE_ROUNDS } from "./broken-rule.ts";
 import { otherSite, SITES } from "./disaster-moves.ts";
 
-/** Checks that a stopped site that has ever seen its successor does not serve as a primary again on the same volumes. */
+/** Checks that a stopped site that has ever seen its successor does not serve as a primary again on the same volumes, until the other site follows it. */
 export class SuccessorRule {
   #moves;
   /** By site: the claims that it had when its standby failed over, and for how many rounds it has seen the result. */
@@ -18,6 +18,7 @@ export class SuccessorRule {
     const voters = disks.filter(({ raft, memberId }) => raft?.find(memberId)?.isLearner === false);
     this.#replaced.set(otherSite(name), { disks: voters, clusterId: voters[0]?.raft.clusterId, roundsSeen: 0 });
     this.#replaced.delete(name);
+    this.#roundsStopped.clear();
   }
 
   check() {
@@ -30,6 +31,7 @@ export class SuccessorRule {
       if (replaced.roundsSeen <= GRACE_ROUNDS) replaced.roundsSeen = isSeen ? replaced.roundsSeen + 1 : 0;
       const hasSeen = replaced.roundsSeen > GRACE_ROUNDS;
       const raft = this.#moves.primaryOf(name);
+      if (raft && this.#moves.isFollowing(otherSite(name), raft)) this.#replaced.delete(name);
       const isOnOldVolume = this.#moves.disks(name).some((disk) => disk.raft === raft && replaced.disks.includes(disk));
       if (raft && isOnOldVolume && this.#roundsStopped.get(name) > GRACE_ROUNDS)
         throw new BrokenRule("successor", `${name} serves again, although it has seen its successor`);
