@@ -1,5 +1,6 @@
 import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
+import { discardObstacle } from "../known-damage.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, faultsOf, hasFreshVolume, isHealthy } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
@@ -36,10 +37,12 @@ export function restartOutdated(
 /**
  * Checks whether the pod can restart without the cluster losing data. A claim that is being deleted disappears with its
  * pod, and the member on that claim is lost. Only a cluster with a quorum and at least three voters can replace that
- * member.
+ * member, and only from an intact copy.
  */
 export function canRestartWithoutDataLoss(observation: Observation, pod: Pod): boolean {
   if (claimAt(observation, pod.ordinal)?.terminating !== true || hasFreshVolume(pod)) return true;
+  const voter = voters(observation).find(({ ordinal }) => ordinal === pod.ordinal);
+  if (voter && discardObstacle(observation, voter) !== undefined) return false;
   return hasQuorum(observation) && voters(observation).length >= 3;
 }
 

@@ -80,6 +80,15 @@ describe("a rolling update", () => {
     expect(next(withPod(cluster("Iii"), unhealthy))).toBe("RolloutInProgress");
   });
 
+  test.each([
+    ["Id-", false],
+    ["Dd-", true],
+  ])("in the cluster %s, spares a silent pod whose claim is being deleted: %s", (members, isSpared) => {
+    const claims = [claim(0), claim(1), claim(2, { terminating: true })];
+    const outdated = withPod(cluster(members, { claims }), { ...unreachable(2), upToDate: false });
+    expect(next(outdated) !== "DeletePod x-2").toBe(isSpared);
+  });
+
   test("does not restart a damaged member for the operator's login", () => {
     const process = { kind: "LoginRequired", memberId: "m0", clusterId: "c1", healthy: true, damage } as const;
     const pods = [pod(0, { process, ready: true, upToDate: false })];
