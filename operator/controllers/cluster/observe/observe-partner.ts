@@ -57,7 +57,8 @@ export async function observePartner(
       running?.healthy === true && !running.isLearner && (isAwaited || running.clusterId === status?.clusterID),
   );
   const client = serving && access?.members.clientFor(memberClientUrl(address, serving.ordinal, true));
-  const remoteList = own.members || !client ? undefined : await listMembers(client);
+  const isOutdated = predatesSwitchover(cluster, serving);
+  const remoteList = own.members || !client || isOutdated ? undefined : await listMembers(client);
   let sites = compareSites(
     cluster,
     address,
@@ -90,6 +91,12 @@ export async function observePartner(
     lastSyncTime: status?.partner?.lastSyncTime,
   };
   return { partner, members, primaryClient: role === "Standby" ? client : undefined };
+}
+
+/** A partner that has come back from before this site's switchover lists this site's voters as its standby. */
+function predatesSwitchover({ status }: EtcdCluster, pod: ProbedPartnerPod | undefined): boolean {
+  const { role, switchovers = 0 } = status?.partner ?? {};
+  return role === "Primary" && (pod?.running?.site?.switchovers ?? switchovers) < switchovers;
 }
 
 /**

@@ -128,7 +128,9 @@ export function finishPromotion(
 ): Decision {
   const operation = bootstrapOperation(observation);
   const claim = observation.claims.find((other) => {
-    const { ordinal, isOwned, isKept, terminating } = other;
+    const { ordinal, formerUid, isKept, terminating } = other;
+    // The adoption has not yet taken the claim of a pod that never responded.
+    const isOwned = other.isOwned || (formerUid !== undefined && formerUid === observation.cluster.adopt);
     const isOldCopy = ordinal === keptOrdinal && compared.includes(ordinal);
     return isOwned && !isKept && !terminating && ordinal !== seed && !isOldCopy && !isEmpty(observation, other);
   });

@@ -15,10 +15,11 @@ export function hasDiverged(observation: Observation): boolean {
   return isOtherCluster(observation) || (observation.partner?.diverged.length ?? 0) > 0;
 }
 
-/** Returns the running members of each site. */
+/** Returns the running members of each site. A second primary is no standby. */
 export function membersByRole(observation: Observation): Record<"primary" | "standby", readonly RunningMember[]> {
   const [own, other] = [runningProcesses(observation.pods), partnerRunning(observation)];
-  return dependsOnPartner(observation) ? { primary: other, standby: own } : { primary: own, standby: other };
+  if (dependsOnPartner(observation)) return { primary: other, standby: own };
+  return { primary: own, standby: other.filter(({ isLearner, site }) => isLearner || site?.role !== "Primary") };
 }
 
 /** Checks whether a member has just served a linearizable read. For a standby's, that proves a common history. */

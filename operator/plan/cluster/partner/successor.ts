@@ -5,8 +5,8 @@ import type { Claim, Observation } from "../observation.ts";
 import { isPaired, partnerPrimary } from "./observed-partner.ts";
 
 /**
- * Returns the role that the partner had when both sites last belonged to one cluster. If it was the standby and now serves
- * as another cluster, it has failed over. If it was the primary, this site has.
+ * Returns the role that the partner had when it was last seen as a standby, or as this site's primary. If it was a standby
+ * and now serves as another cluster, it has failed over. If it was the primary, this site has.
  */
 export function partnerRole(observation: Observation): Claim["partnerRole"] {
   const { partner, members, inPlaceRestore, recorded } = observation;
@@ -16,6 +16,9 @@ export function partnerRole(observation: Observation): Claim["partnerRole"] {
     if (partner.role === "Standby") return "Primary";
     // Either site can fail over in the middle of a switchover.
     if (partner.role === "Switching" || partner.pods.some(({ memberId }) => memberId !== undefined)) return "Standby";
+    // So can the standby of another cluster or history, which the member list lacks.
+    const running = partner.pods.flatMap((pod) => pod.running ?? []);
+    if (running.length > 0 && running.every(({ site }) => site?.role === "Standby")) return "Standby";
   }
   const roles = stayingClaims(observation).map((claim) => claim.partnerRole);
   return roles.find((role) => role === "Primary") ?? roles.find((role) => role !== undefined);
@@ -42,10 +45,11 @@ function isSuccessor(observation: Observation, rival: RunningMember): boolean {
       ? stayingClaims(observation).some(({ formerUid, isStandby }) => formerUid !== undefined && !isStandby)
       : partner?.role !== "Standby";
   const role = partnerRole(observation);
-  // An older operator has recorded no role. Only a failover then explains a revision so far above this site's.
+  // Volumes from before the pair, or from an older operator, have no role. Retained ones then yield to any primary.
+  // Otherwise, only a failover explains a revision so far above this site's.
   const hasFailedOver = role
     ? role === "Standby"
-    : rival.revision > (recorded.highestRevision ?? 0) + REVISION_BUMP / 2;
+    : ownId === undefined || rival.revision > (recorded.highestRevision ?? 0) + REVISION_BUMP / 2;
   return holdsVoters && hasFailedOver;
 }
 

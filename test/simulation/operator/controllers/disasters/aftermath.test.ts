@@ -159,6 +159,38 @@ test("the new primary restarts after it has seen the old one serve, and the old 
   expect([moves.primaryOf("x"), isClusterHealthy(course.simulation, "y")]).toEqual([undefined, true]);
 });
 
+test("a new primary is replaced in turn by a failover of the standby that it has not taken in", async () => {
+  await play(["switchOver", "y"], ["restoreVolumes", "y", 0], ["adopt", "y"], ["recover", "y", false]);
+  await play(["deleteSite", "y"], ["recover", "x", false], ["applyManifest", "y"], ["adopt", "y"], ["toggleLink"]);
+  expect([moves.primaryOf("y"), successorsOf("y")[0]]).toEqual([undefined, moves.primaryOf("x").clusterId]);
+});
+
+test("volumes from before the pair are not adopted once the new primary is out of sight", async () => {
+  await play(["switchOver", "y"], ["restoreVolumes", "x", BEFORE_JOIN], ["adopt", "x"], ["toggleLink"]);
+  expect([reasonOf("x", "Ready"), moves.primaryOf("x")]).toEqual(["PartnerIsPrimary", undefined]);
+});
+
+test("a stopped primary does not take itself for the standby of a partner from before the switchover", async () => {
+  await play(["switchOver", "y"], ["toggleFence", "y"], ["restoreVolumes", "x", AFTER_JOIN], ["adopt", "x"]);
+  await play(["toggleFence", "y"]);
+  expect([rolesOf(course.simulation), moves.primaryOf("y")]).toEqual(["Primary,Primary", undefined]);
+});
+
+test("a second primary with the same cluster ID counts as no standby", async () => {
+  await play(["switchOver", "y"], ["toggleLink"], ["restoreVolumes", "x", BEFORE_JOIN], ["adopt", "x"], ["write", "y"]);
+  const { lastSyncTime } = moves.cluster("y").status.partner;
+  await play(["toggleLink"]);
+  expect(reasonOf("y", "StandbyInSync")).toBe("TwoPrimaries");
+  expect(moves.cluster("y").status.partner.lastSyncTime).toBe(lastSyncTime);
+});
+
+test("a failover keeps a volume that the adoption has not reached, and the cluster grows beside it", async () => {
+  await play(["loseSite", "x"], ["deleteSite", "y"], ["silencePod", "y", 1], ["applyManifest", "y"], ["adopt", "y"]);
+  const [, unadopted] = claimUids("y");
+  await play(["silencePod", "y", 1], ["followAdvice", "y"], ["endSilence"]);
+  expect([moves.primaryOf("y").voters.length, claimUids("y")[1]]).toEqual([2, unadopted]);
+});
+
 test("neither a switchover nor a rejoin leaves a site marked as replaced", async () => {
   await play(...FENCE_AND_FAIL_OVER, ["toggleFence", "x"], ["followAdvice", "x"], ["switchOver", "x"]);
   expect([rolesOf(course.simulation), ...successorsOf("x"), ...successorsOf("y")].join("")).toBe("Primary,Standby");

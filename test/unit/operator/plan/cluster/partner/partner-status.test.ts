@@ -3,11 +3,11 @@ import { quorumLost } from "../../../../../../operator/plan/cluster/membership/q
 import { partnerStatus } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
 import { NOW_MS, observed, unreachable } from "../../observed.ts";
-import { cutOff, failingOver, partner, partnerPod } from "./sites.ts";
+import { cutOff, failingOver, partner, partnerPod, STANDBY_SITE } from "./sites.ts";
 
 /** Returns a primary at revision 7, whose standby has these members. */
 function primaryOf(standby, overrides = {}) {
-  const pods = standby.map((member, ordinal) => partnerPod(ordinal, member));
+  const pods = standby.map((member, ordinal) => partnerPod(ordinal, member && { site: STANDBY_SITE, ...member }));
   return observed(1, { partner: partner("Primary", pods, overrides) });
 }
 

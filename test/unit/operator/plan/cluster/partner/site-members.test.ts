@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { isHistoryUnknown } from "../../../../../../operator/plan/cluster/partner/site-members.ts";
 import { observed } from "../../observed.ts";
-import { partner, partnerPod } from "./sites.ts";
+import { partner, partnerPod, STANDBY_SITE } from "./sites.ts";
 
-const standbyWith = (member) => partner("Primary", [partnerPod(0, member)]);
+const standbyWith = (member) => partner("Primary", [partnerPod(0, { site: STANDBY_SITE, ...member })]);
 
 test.each([
   ["a standby's member has served a read", standbyWith({}), false],

@@ -1,6 +1,7 @@
 import { NOW_MS, claim, observed, pod, running } from "../../observed.ts";
 
 export const SITE = { role: "Primary", switchovers: 0, peerNames: [], autoCompaction: "", canPromote: true };
+export const STANDBY_SITE = { ...SITE, role: "Standby" };
 
 /** A pod of the partner y. Without `member`, it does not respond. */
 export function partnerPod(ordinal, member?, memberId?) {
@@ -54,8 +55,9 @@ export function stoppedPrimary(marks, partnerPods?, overrides = {}) {
 
 /** The pod of a standby's member that has lost its primary. */
 export function cutOff(ordinal, member = {}) {
-  const site = { ...SITE, role: "Standby" };
-  return pod(ordinal, { process: running(ordinal, { healthy: false, isLeader: false, site, ...member }) });
+  return pod(ordinal, {
+    process: running(ordinal, { healthy: false, isLeader: false, site: STANDBY_SITE, ...member }),
+  });
 }
 
 /** A standby without its primary, with a request to fail over to x-0. */
