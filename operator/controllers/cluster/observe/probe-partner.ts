@@ -9,24 +9,31 @@ import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
 import { memberClientUrl, peerUrl, podName, type ClusterAddress } from "../../../types/names.ts";
 import { probeProcess, type ProbeDependencies } from "./probe-members.ts";
 
-/** Every quorum includes one of the first pods, up to this count. */
+/** Without kept copies, every quorum includes one of the first pods, up to this count. */
 const FIRST_PODS = Math.ceil(MAX_REPLICAS / 2);
 
 /** A pod of the other site. It has `volume` if that holds a member with this cluster's ID. */
 export type ProbedPartnerPod = Omit<PartnerPod, "memberId"> & { readonly volume?: StandbyVolume };
 
-/** Probes the partner's pods with the ordinals in `known`. If none is known, a new site tries all, and others the first. */
-export function probePartner(
+/**
+ * Probes the partner's pods with the ordinals in `known`. If none is known, a new site tries all, and others the first.
+ * A failover moves members past its kept copies, so if none of those pods runs a member, the others are searched too.
+ */
+export async function probePartner(
   dependencies: ProbeDependencies | undefined,
   cluster: EtcdCluster,
   partner: ClusterAddress,
   known: readonly number[],
 ): Promise<readonly ProbedPartnerPod[]> {
   const count = isAwaitingPartner(cluster) ? MAX_REPLICAS : FIRST_PODS;
-  const ordinals = known.length > 0 ? new Set(known) : Array.from({ length: count }, (_, ordinal) => ordinal);
-  return Promise.all(
-    [...ordinals].toSorted((a, b) => a - b).map((ordinal) => probePartnerPod(dependencies, cluster, partner, ordinal)),
-  );
+  const all = Array.from({ length: MAX_REPLICAS }, (_, ordinal) => ordinal);
+  const expected = known.length > 0 ? [...new Set(known)].toSorted((a, b) => a - b) : all.slice(0, count);
+  const probe = (ordinals: readonly number[]): Promise<readonly ProbedPartnerPod[]> =>
+    Promise.all(ordinals.map((ordinal) => probePartnerPod(dependencies, cluster, partner, ordinal)));
+  const pods = await probe(expected);
+  if (pods.some(({ running }) => running)) return pods;
+  const others = await probe(all.filter((ordinal) => !expected.includes(ordinal)));
+  return [...pods, ...others.filter(({ running }) => running && running.clusterId !== cluster.status?.clusterID)];
 }
 
 async function probePartnerPod(

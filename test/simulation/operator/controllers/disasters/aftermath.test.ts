@@ -191,6 +191,11 @@ test("a failover keeps a volume that the adoption has not reached, and the clust
   expect([moves.primaryOf("y").voters.length, claimUids("y")[1]]).toEqual([2, unadopted]);
 });
 
+test("the old primary finds a successor whose only responding member is new to it", async () => {
+  await play(["silencePod", "y", 1], ...FAIL_OVER, ["silencePod", "y", 0], ["toggleLink"]);
+  expect(reasonOf("x", "StandbyInSync")).toBe("TwoPrimaries");
+});
+
 test("neither a switchover nor a rejoin leaves a site marked as replaced", async () => {
   await play(...FENCE_AND_FAIL_OVER, ["toggleFence", "x"], ["followAdvice", "x"], ["switchOver", "x"]);
   expect([rolesOf(course.simulation), ...successorsOf("x"), ...successorsOf("y")].join("")).toBe("Primary,Standby");
