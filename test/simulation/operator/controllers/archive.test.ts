@@ -162,7 +162,8 @@ test("keeps the archiver during an in-place restore, and records the end of the 
 test("the Job that checks a backup for an in-place restore references the first claim without mounting it", async () => {
   simulation.objects.create("backups", etcdBackup());
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-  await simulation.settle();
+  while (simulation.objects.list("jobs").every(({ metadata }) => !metadata.name.includes("-check-")))
+    await simulation.runRound();
   const { spec } = simulation.objects.list("jobs").find(({ metadata }) => metadata.name.includes("check"))
     .spec.template;
   const { name } = spec.volumes.find(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === "data-x-0");

@@ -75,7 +75,7 @@ export class SimulatedJobs {
         return `${job.metadata.name} is gone`;
       }
       const completedAt = status.conditions?.find(({ type }) => type === "Complete")?.lastTransitionTime ?? "";
-      const isExpired = this.#nowMs() >= Date.parse(completedAt) + job.spec.ttlSecondsAfterFinished * 1000;
+      const isExpired = this.#nowMs() >= Date.parse(completedAt) + job.spec?.ttlSecondsAfterFinished * 1000;
       if (isExpired && job.metadata.deletionTimestamp === undefined) {
         this.#objects.delete("jobs", job.metadata.name);
         return `${job.metadata.name} has expired`;
