@@ -27,7 +27,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
     file: "server/proto/kvorum-only.ts",
     find: "entries.some(isKvorumOnlyEntry) || ",
     replace: "",
-    tests: SIMULATION,
+    tests: TRANSPORT,
   },
   {
     name: "etcd-adds-standby",
