@@ -95,12 +95,16 @@ function addedMember({ data }: Entry): Member {
   return parseMemberContext(new TextDecoder().decode(decodeConfChange(data).context)).member;
 }
 
-/** etcd 3.5 hides such members, and 3.6 lists them. The data does not show which of the two runs. */
+/**
+ * etcd 3.5 hides such members. etcd 3.6 lists them, and every member panics on the removal of one that its v2 store
+ * lacks. The data does not show which of the two runs.
+ */
 function extraMembersReason(ids: readonly NodeId[]): string {
   return (
     `its database lists members that its log does not have (${ids.map(hexId).join(", ")}), as an old restore or ` +
-    '--force-new-cluster leaves them. If "etcdctl member list" shows them at this member, remove each through it. ' +
-    `Otherwise restart every member with etcd 3.5.26 or a later 3.5, which deletes them. Or ${RESTORE_ADVICE}`
+    '--force-new-cluster leaves them. Do not run "etcdctl member remove" for them, which can crash every member. ' +
+    "If the cluster runs etcd 3.5, restart every member with 3.5.26 or a later 3.5, which deletes them. " +
+    `Otherwise ${RESTORE_ADVICE}`
   );
 }
 

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { decodeMeta } from "../../../../server/snapshot/bbolt-format.ts";
-import { Auth, Cluster, Lease } from "../../../../server/proto/gen/rpc_pb.js";
+import { Auth, Lease } from "../../../../server/proto/gen/rpc_pb.js";
 import { bboltBinary, releasedEtcdBinaries } from "../../../../tools/programs/etcd-binaries.ts";
 import type { ClusterMember } from "../../../support/members/cluster.ts";
-import { eventually, QUOTA_BYTES, run } from "./past-cluster.ts";
+import { QUOTA_BYTES, run } from "./past-cluster.ts";
 import type { Past } from "./past.ts";
 
 /** Takes a cluster with a past to Kvorum and back, and does whatever the messages advise. It throws at the first fault. */
@@ -46,7 +46,7 @@ export class RoundTrip {
       for (let refusal = await this.#check(member); refusal; refusal = await this.#check(member)) {
         assert(!seen.has(refusal), `the remedy has not helped: ${refusal}`);
         seen.add(refusal);
-        await this.#followAdvice(member, refusal);
+        await this.#followAdvice(refusal);
       }
     }
   }
@@ -58,20 +58,16 @@ export class RoundTrip {
     );
   }
 
-  async #followAdvice({ client }: ClusterMember, refusal: string): Promise<void> {
+  async #followAdvice(refusal: string): Promise<void> {
     const past = this.#past;
     if (refusal.includes("first upgrade the cluster to etcd 3.5"))
       return past.upgrade(past.pick(["3.5.21", "3.5.21", "3.5"]));
     if (refusal.includes("start with --compatibility=3.6")) return void (this.#flags = ["--compatibility=3.6"]);
-    const stale = /its log does not have \((.*?)\)/.exec(refusal)?.[1].split(", ");
-    assert(stale, `an unexpected refusal: ${refusal}`);
+    assert(refusal.includes("that its log does not have"), `an unexpected refusal: ${refusal}`);
     past.events.push("REFUSED for stale members");
-    const listed = (await client.members()).members.filter(({ ID }) => stale.includes(ID.toString(16)));
-    if (listed.length === 0) return past.upgrade("3.5");
-    for (const { ID } of listed)
-      await eventually("a stale member is removed", () => client.call(Cluster.method.memberRemove, { ID }));
-    // The removal reaches the database with etcd's next commit.
-    await past.writeSome();
+    if (past.release.minor === 5) return past.upgrade("3.5");
+    await past.restore(past.release);
+    await past.cluster.start(past.cluster.members, past.release.server);
   }
 
   async #swapEach(): Promise<void> {

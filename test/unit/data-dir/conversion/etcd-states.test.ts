@@ -151,7 +151,12 @@ describe.each(["3.5.0", "3.6.0"])("the members of etcd %s", (version) => {
   });
 
   test.each([
-    ["has kept a removed one", [memberRow(4n, false)], [], /lists members that its log does not have \(4\).*3\.5\.26/],
+    [
+      "has kept a removed one",
+      [memberRow(4n, false)],
+      [],
+      /lists members that its log does not have \(4\).*Do not run.*3\.5\.26/,
+    ],
     ["has missed a removal", [], [change(7, RemoveNode, 3n)], /its log does not have \(3\)/],
     ["lacks one", [withoutRow(3n)], [], /that its database does not list \(3\)/],
     ["has missed an addition", [confStateRow([1n, 2n, 3n, 4n])], [change(7, AddNode, 4n)], /does not list \(4\)/],
