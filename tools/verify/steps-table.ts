@@ -17,9 +17,11 @@ export function stepsTable(steps: readonly Step[], measured: MeasuredSeconds): s
       .join("  ")
       .trimEnd(),
   );
-  return [...lines, "", 'The durations are from two slow cores. "?" marks a step that has not been measured.'].join(
-    "\n",
-  );
+  return [
+    ...lines,
+    "",
+    'The durations are from two slow or busy cores. "?" marks a step that has not been measured.',
+  ].join("\n");
 }
 
 function formatSeconds(seconds: number): string {
