@@ -34,16 +34,23 @@ export function restartOutdated(
   return act({ kind: "DeletePod", name: pod.name, uid: pod.uid }, "RolloutInProgress", message, rolling);
 }
 
-/**
- * Checks whether the pod can restart without the cluster losing data. A claim that is being deleted disappears with its
- * pod, and the member on that claim is lost. Only a cluster with a quorum and at least three voters can replace that
- * member, and only from an intact copy.
- */
+/** Checks whether the pod can restart without the cluster losing data. */
 export function canRestartWithoutDataLoss(observation: Observation, pod: Pod): boolean {
-  if (claimAt(observation, pod.ordinal)?.terminating !== true || hasFreshVolume(pod)) return true;
+  return lossOnRestart(observation, pod) === undefined;
+}
+
+/**
+ * Explains why a restart would lose data. A claim that is being deleted disappears with its pod, and the member on that
+ * claim is lost. Only a cluster with a quorum and at least three voters can replace that member, and only from an intact
+ * copy.
+ */
+export function lossOnRestart(observation: Observation, pod: Pod): string | undefined {
+  if (claimAt(observation, pod.ordinal)?.terminating !== true || hasFreshVolume(pod)) return undefined;
+  const loss = "a restart would lose a disk that the cluster cannot replace";
   const voter = voters(observation).find(({ ordinal }) => ordinal === pod.ordinal);
-  if (voter && discardObstacle(observation, voter) !== undefined) return false;
-  return hasQuorum(observation) && voters(observation).length >= 3;
+  const damage = voter && discardObstacle(observation, voter);
+  if (damage !== undefined) return `${loss}, because ${damage}`;
+  return hasQuorum(observation) && voters(observation).length >= 3 ? undefined : loss;
 }
 
 /**

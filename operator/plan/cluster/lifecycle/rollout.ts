@@ -8,7 +8,7 @@ import { moveLeader } from "../membership/move-leader.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Member, Pod } from "../observation.ts";
 import { type QuorateObservation, voters } from "../quorum.ts";
-import { canRestartWithoutDataLoss } from "./restart-outdated.ts";
+import { lossOnRestart } from "./restart-outdated.ts";
 import { awaitTemplateFit, blockRestart } from "./template-fit.ts";
 
 /**
@@ -97,8 +97,9 @@ function restartNext(observation: QuorateObservation, outdated: readonly Outdate
   if (!next) return undefined;
   const { voter, pod } = next;
   const rolling = { ...operationFor(observation, "Rollout", pod.name), podUid: pod.uid };
-  if (!canRestartWithoutDataLoss(observation, pod)) {
-    const message = `${pod.name} is outdated, but its PVC is being deleted: a restart would lose a disk that the cluster cannot replace`;
+  const loss = lossOnRestart(observation, pod);
+  if (loss !== undefined) {
+    const message = `${pod.name} is outdated, but its PVC is being deleted: ${loss}`;
     return wait("RolloutBlocked", message, RETRY_MS.manualFix, rolling);
   }
   const obstacle = pod.replacementRefusal ?? restartObstacle(observation, pod);

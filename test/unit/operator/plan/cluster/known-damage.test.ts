@@ -89,6 +89,12 @@ describe("a rolling update", () => {
     expect(next(outdated) !== "DeletePod x-2").toBe(isSpared);
   });
 
+  test("names the damage that keeps it from restarting a pod whose claim is being deleted", () => {
+    const claims = [claim(0), claim(1), claim(2, { terminating: true })];
+    const { message } = plan(withPod(cluster("Idi", { claims }), pod(2, { upToDate: false })));
+    expect(message).toContain("cannot replace, because x-1 has damaged data: replace that member first");
+  });
+
   test("does not restart a damaged member for the operator's login", () => {
     const process = { kind: "LoginRequired", memberId: "m0", clusterId: "c1", healthy: true, damage } as const;
     const pods = [pod(0, { process, ready: true, upToDate: false })];
