@@ -113,7 +113,7 @@ function adoptionPermitStep(observation: Observation, pod: Pod): GrantAdopt | un
  * Checks whether a claim is part of the adoption. This uses the claim's label, because the volume's owner file may name
  * an even earlier EtcdCluster.
  */
-function isAdoptionTarget({ cluster }: Observation, claim: Claim | undefined): boolean {
+export function isAdoptionTarget({ cluster }: Observation, claim: Claim | undefined): boolean {
   return claim !== undefined && cluster.adopt !== undefined && (claim.isOwned || claim.formerUid === cluster.adopt);
 }
 

@@ -67,6 +67,11 @@ export function dependsOnPartner({ partner }: { readonly partner?: Partner }): b
   return partner !== undefined && partner.role !== "Primary";
 }
 
+/** Returns the members that respond in the other site, whichever cluster they belong to. */
+export function respondingPartners(partner: Partner | undefined): readonly RunningMember[] {
+  return partner?.pods.flatMap(({ running }) => running ?? []) ?? [];
+}
+
 /** The part of an observation that identifies this site's cluster. */
 interface OwnCluster {
   readonly partner?: Partner;

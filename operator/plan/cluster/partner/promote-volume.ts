@@ -1,6 +1,7 @@
 import { claimName } from "../../../types/names.ts";
 import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
 import type { Decision } from "../decision.ts";
+import { isAdoptionTarget } from "../lifecycle/adopt.ts";
 import { bootstrapOperation } from "../lifecycle/bootstrap-operation.ts";
 import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
@@ -128,9 +129,9 @@ export function finishPromotion(
 ): Decision {
   const operation = bootstrapOperation(observation);
   const claim = observation.claims.find((other) => {
-    const { ordinal, formerUid, isKept, terminating } = other;
+    const { ordinal, isKept, terminating } = other;
     // The adoption has not yet taken the claim of a pod that never responded.
-    const isOwned = other.isOwned || (formerUid !== undefined && formerUid === observation.cluster.adopt);
+    const isOwned = other.isOwned || isAdoptionTarget(observation, other);
     const isOldCopy = ordinal === keptOrdinal && compared.includes(ordinal);
     return isOwned && !isKept && !terminating && ordinal !== seed && !isOldCopy && !isEmpty(observation, other);
   });

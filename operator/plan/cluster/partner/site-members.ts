@@ -1,12 +1,12 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import { formatBytes } from "../../../types/format-bytes.ts";
 import type { Observation } from "../observation.ts";
-import { dependsOnPartner } from "./observed-partner.ts";
+import { dependsOnPartner, respondingPartners } from "./observed-partner.ts";
 import { runningProcesses } from "../running-processes.ts";
 
 /** Returns the running members of the other site, except those of another cluster or history. */
 export function partnerRunning({ partner, recorded: { clusterId } }: Observation): readonly RunningMember[] {
-  const running = partner?.diverged.length === 0 ? partner.pods.flatMap((pod) => pod.running ?? []) : [];
+  const running = partner?.diverged.length === 0 ? respondingPartners(partner) : [];
   return running.filter((member) => member.clusterId === (clusterId ?? member.clusterId));
 }
 
@@ -33,9 +33,7 @@ export function isHistoryUnknown(observation: Observation): boolean {
 }
 
 function isOtherCluster({ partner, recorded: { clusterId } }: Observation): boolean {
-  return (
-    clusterId !== undefined && partner?.pods.some(({ running }) => running && running.clusterId !== clusterId) === true
-  );
+  return clusterId !== undefined && respondingPartners(partner).some((member) => member.clusterId !== clusterId);
 }
 
 /** Returns the highest number that a switchover has used. */

@@ -2,7 +2,7 @@ import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
 import type { Claim, Observation } from "../observation.ts";
-import { isPaired, partnerPrimary } from "./observed-partner.ts";
+import { isPaired, partnerPrimary, respondingPartners } from "./observed-partner.ts";
 
 /**
  * Returns the role that the partner had when it was last seen as a standby, or as this site's primary. If it was a standby
@@ -17,7 +17,7 @@ export function partnerRole(observation: Observation): Claim["partnerRole"] {
     // Either site can fail over in the middle of a switchover.
     if (partner.role === "Switching" || partner.pods.some(({ memberId }) => memberId !== undefined)) return "Standby";
     // So can the standby of another cluster or history, which the member list lacks.
-    const running = partner.pods.flatMap((pod) => pod.running ?? []);
+    const running = respondingPartners(partner);
     if (running.length > 0 && running.every(({ site }) => site?.role === "Standby")) return "Standby";
   }
   const roles = stayingClaims(observation).map((claim) => claim.partnerRole);
@@ -45,8 +45,8 @@ function isSuccessor(observation: Observation, rival: RunningMember): boolean {
       ? stayingClaims(observation).some(({ formerUid, isStandby }) => formerUid !== undefined && !isStandby)
       : partner?.role !== "Standby";
   const role = partnerRole(observation);
-  // Volumes from before the pair, or from an older operator, have no role. Retained ones then yield to any primary.
-  // Otherwise, only a failover explains a revision so far above this site's.
+  // Volumes from before the pair, or from an older operator, have no role. During an adoption, any serving partner then
+  // counts as the successor. In a running site, only a failover explains a revision so far above this site's.
   const hasFailedOver = role
     ? role === "Standby"
     : ownId === undefined || rival.revision > (recorded.highestRevision ?? 0) + REVISION_BUMP / 2;
@@ -55,7 +55,7 @@ function isSuccessor(observation: Observation, rival: RunningMember): boolean {
 
 /** Checks whether a member in the other site has just served a read as part of this site's cluster. */
 function isFollowed({ partner, members, recorded }: Observation): boolean {
-  const running = partner?.pods.flatMap((pod) => pod.running ?? []) ?? [];
+  const running = respondingPartners(partner);
   const isOwn = ({ clusterId }: RunningMember): boolean => clusterId === recorded.clusterId;
   return members !== undefined && running.every(isOwn) && running.some(({ healthy }) => healthy);
 }
