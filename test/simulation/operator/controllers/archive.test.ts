@@ -162,10 +162,9 @@ test("keeps the archiver during an in-place restore, and records the end of the 
 test("the Job that checks a backup for an in-place restore references the first claim without mounting it", async () => {
   simulation.objects.create("backups", etcdBackup());
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
-  while (simulation.objects.list("jobs").every(({ metadata }) => !metadata.name.includes("-check-")))
-    await simulation.runRound();
-  const { spec } = simulation.objects.list("jobs").find(({ metadata }) => metadata.name.includes("check"))
-    .spec.template;
+  const checkJob = () => simulation.objects.list("jobs").find(({ metadata }) => metadata.name.includes("-check-"));
+  for (let round = 0; round < 50 && !checkJob(); round++) await simulation.runRound();
+  const { spec } = checkJob().spec.template;
   const { name } = spec.volumes.find(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === "data-x-0");
   expect(spec.containers[0].volumeMounts.map((mount) => mount.name)).not.toContain(name);
 });

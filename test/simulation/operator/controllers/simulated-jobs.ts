@@ -1,6 +1,6 @@
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
-import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
+import { findCondition, isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
 import { SimulatedArchives } from "./simulated-archives.ts";
@@ -74,7 +74,7 @@ export class SimulatedJobs {
         this.#objects.patch("jobs", job.metadata.name, { metadata: { finalizers: [] } });
         return `${job.metadata.name} is gone`;
       }
-      const completedAt = status.conditions?.find(({ type }) => type === "Complete")?.lastTransitionTime ?? "";
+      const completedAt = findCondition(status.conditions, "Complete")?.lastTransitionTime ?? "";
       const isExpired = this.#nowMs() >= Date.parse(completedAt) + job.spec?.ttlSecondsAfterFinished * 1000;
       if (isExpired && job.metadata.deletionTimestamp === undefined) {
         this.#objects.delete("jobs", job.metadata.name);

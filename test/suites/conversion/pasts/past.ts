@@ -47,11 +47,7 @@ export class Past {
     const next = this.#releases.filter(
       (other) => other.minor === minor + 1 || (name === "3.5.21" && other.name === "3.5"),
     );
-    const restore = async (): Promise<void> => {
-      await this.restore();
-      await this.cluster.start(this.cluster.members, this.release.server);
-      await this.cluster.waitForVersion(minor);
-    };
+    const restore = (): Promise<void> => this.restoreAndStart();
     return [
       ...(next.length > 0
         ? [() => this.upgrade(this.pick(next).name), () => this.upgrade(next.find((other) => other.minor > minor).name)]
@@ -82,6 +78,12 @@ export class Past {
     await eventually("the downgrade has ended", async () => {
       return (await (await fetch(`${first.peerUrl}/downgrade/enabled`)).text()) === "false" || undefined;
     });
+  }
+
+  async restoreAndStart(tool?: Release): Promise<void> {
+    await this.restore(tool);
+    await this.cluster.start(this.cluster.members, this.release.server);
+    await this.cluster.waitForVersion(this.release.minor);
   }
 
   /** Restores every member, and leaves the cluster stopped. */

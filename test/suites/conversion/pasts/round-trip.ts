@@ -66,8 +66,7 @@ export class RoundTrip {
     assert(refusal.includes("that its log does not have"), `an unexpected refusal: ${refusal}`);
     past.events.push("REFUSED for stale members");
     if (past.release.minor === 5) return past.upgrade("3.5");
-    await past.restore(past.release);
-    await past.cluster.start(past.cluster.members, past.release.server);
+    await past.restoreAndStart(past.release);
   }
 
   async #swapEach(): Promise<void> {

@@ -1,7 +1,10 @@
 import { BrokenRule, GRACE_ROUNDS } from "./broken-rule.ts";
 import { otherSite, SITES } from "./disaster-moves.ts";
 
-/** Checks that a stopped site that has ever seen its successor does not serve as a primary again on the same volumes, until the other site follows it. */
+/**
+ * Checks that a stopped site that has ever seen its successor does not serve as a primary again on the same volumes,
+ * until the other site follows it.
+ */
 export class SuccessorRule {
   #moves;
   /** By site: the claims that it had when its standby failed over, and for how many rounds it has seen the result. */
