@@ -80,6 +80,9 @@ The command only reads and takes no lock. It works while the member runs, after 
 
   kvorum dump-log default.etcd --format text | tail
 
+The log records a commit up to half a second late. The last acknowledged writes of a running or killed member can
+therefore be missing from "requests", and be marked as uncommitted in "text".
+
 If a record is corrupt, the command prints its file and offset and exits with code 1. An incomplete write at the end of
 the log does not count as corruption.`,
     )

@@ -45,9 +45,10 @@ function run(): void {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-robustness-"));
   writeAsEtcd36(join(folder, "etcd"), etcd);
   for (const name of ["etcdctl", "etcdutl"]) symlinkSync(join(etcdBinaries(), name), join(folder, name));
-  // The suite calls this script with the data directory as its only argument.
+  // The suite calls this script with the data directory as its only argument, right after its last write. The pause
+  // lets the member write its commit index, without which `dump-log` omits that write.
   const dump = join(folder, "dump-log");
-  writeFileSync(dump, `#!/bin/sh\nexec ${join(repositoryRoot, "dist/bin/kvorum")} dump-log "$1"\n`);
+  writeFileSync(dump, `#!/bin/sh\nsleep 1\nexec ${join(repositoryRoot, "dist/bin/kvorum")} dump-log "$1"\n`);
   chmodSync(dump, 0o755);
   const workFolder = join(cacheFolder(), "etcd-robustness");
   const suite = (rounds: string, tests: string): readonly Scenario[] => {
