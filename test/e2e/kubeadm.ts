@@ -12,7 +12,7 @@ const { only, keep } = suiteCommand(
   "kubeadm",
   `The real kubeadm sets up control planes with etcd. The commands of docs/server/replace-etcd.md move them to Kvorum and back, as
 typed. In between, kubeadm upgrades them, joins and resets a node, and renews the certificates. It needs root, and no throwaway
-Kubernetes may be running.`,
+Kubernetes may be running. The part sole-node starts on etcd 3.5, which kubeadm 1.37 cannot run: set KVORUM_KUBERNETES=1.34.`,
 )
   .addOption(new Option("--only <part>", "run one part").choices(Object.keys(PARTS)))
   .addOption(keepOption())

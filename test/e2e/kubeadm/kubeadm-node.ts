@@ -25,7 +25,7 @@ export const MANIFEST = "/etc/kubernetes/manifests/etcd.yaml";
 /** A kubelet restarts etcd only after its calls to the node's API server have timed out. */
 export const RESTART = { timeoutMs: 300_000, everyMs: 1000 };
 export const API_VERSION = "kubeadm.k8s.io/v1beta4";
-/** The hosts lack kernel modules and tools that a control plane does not need. */
+/** The hosts lack kernel modules and tools that a control plane does not need, and may have cgroup v1. */
 export const PREFLIGHT =
   "--ignore-preflight-errors=SystemVerification,FileContent--proc-sys-net-ipv6-conf-default-forwarding,Swap,NumCPU,Service-Kubelet";
 

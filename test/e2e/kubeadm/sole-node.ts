@@ -5,7 +5,7 @@ import { WORKERS } from "../../../tools/kubernetes/cluster.ts";
 import { earlyEtcd35 } from "../../../tools/programs/etcd-binaries.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { KubeadmNode, MANIFEST, RESTART } from "./kubeadm-node.ts";
+import { KubeadmNode, MANIFEST, PREFLIGHT, RESTART } from "./kubeadm-node.ts";
 import { COMMANDS, trialImages } from "./kubeadm-trial.ts";
 
 const ADDRESS = "fd00:250::2";
@@ -46,7 +46,7 @@ export async function checkSoleNode(verdicts: Verdicts, booted: KubeadmNode[]): 
   await verify("after the move", "Kvorum 3.6");
   verdicts.check((await node.manifest()).includes("name: sidecar"), "the move keeps the owner's sidecar");
   await node.waitForControllers();
-  await node.run(`kubeadm upgrade apply --yes ${images.version}`);
+  await node.run(`kubeadm upgrade apply --yes ${images.version} ${PREFLIGHT}`);
   await verify("after kubeadm upgrade", "Kvorum 3.6");
 
   const refusal = await node.refused(COMMANDS.TO_ETCD, variables);

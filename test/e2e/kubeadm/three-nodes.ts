@@ -3,7 +3,7 @@ import { ETCD, releasedEtcdBinaries } from "../../../tools/programs/etcd-binarie
 import { SteadyWriter } from "../../support/clients/steady-writer.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { API_VERSION, KubeadmNode, MANIFEST, RESTART } from "./kubeadm-node.ts";
+import { API_VERSION, KubeadmNode, MANIFEST, PREFLIGHT, RESTART } from "./kubeadm-node.ts";
 import { COMMANDS, trialImages, type TrialImages } from "./kubeadm-trial.ts";
 
 const OWN_FLAG = "--max-txn-ops=256";
@@ -83,7 +83,7 @@ async function failUpgrade(verdicts: Verdicts, node: KubeadmNode, { version }: T
     timeouts: { upgradeManifests: "40s", etcdAPICall: "2s" },
   });
   await node.waitForControllers();
-  const output = await node.refused(`kubeadm upgrade apply ${config}`);
+  const output = await node.refused(`kubeadm upgrade apply ${config} ${PREFLIGHT}`);
   const isRolledBack = output.includes("Etcd was rolled back and is now available");
   verdicts.check(isRolledBack, `a failed upgrade is rolled back${isRolledBack ? "" : `: ${output}`}`);
 }
@@ -92,7 +92,7 @@ async function upgrade(verdicts: Verdicts, nodes: readonly KubeadmNode[], images
   for (const node of nodes) {
     await node.waitForControllers();
     const serial = await node.servedSerial();
-    await node.run(node === nodes[0] ? `kubeadm upgrade apply --yes ${images.version}` : "kubeadm upgrade node");
+    await node.run(`kubeadm upgrade ${node === nodes[0] ? `apply --yes ${images.version}` : "node"} ${PREFLIGHT}`);
     const isRenewed = (await node.servedSerial()) !== serial;
     const keepsImage = (await node.manifest()).includes(`image: ${images.variables.IMAGE}\n`);
     verdicts.check(

@@ -86,7 +86,13 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "kubeadm",
     "The real kubeadm moves in, upgrades and goes back",
     ["root", "etcd", "Kubernetes"],
-    node("test/e2e/kubeadm.ts"),
+    node("test/e2e/kubeadm.ts", "--only", "three-nodes"),
+  ),
+  step(
+    "kubeadm-1.34",
+    "The same with kubeadm 1.34, and a sole node on etcd 3.5",
+    ["root", "etcd", "Kubernetes"],
+    withEnv("KVORUM_KUBERNETES=1.34", node("test/e2e/kubeadm.ts")),
   ),
   step(
     "systemd",
