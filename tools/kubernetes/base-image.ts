@@ -46,6 +46,24 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
   return BASE_IMAGE;
 }
 
+/** Returns a base image with the Node that a checkout has installed. Its Dockerfile accepts no other version. */
+export async function checkoutBaseImage(folder: string, log: (line: string) => void): Promise<string> {
+  const base = await baseImage(log);
+  const node = join(folder, "node_modules/.bin/node");
+  const version = existsSync(node) ? (await run(node, ["--version"])).stdout.trim() : process.version;
+  if (version === process.version) return base;
+  const name = `${BASE_IMAGE}-${version}`;
+  const context = mkdtempSync(join(imageFolder, "base-"));
+  try {
+    copyFileSync(node, join(context, "node"));
+    writeFileSync(join(context, "Dockerfile"), `FROM ${base}\nCOPY node /usr/local/bin/node\n`);
+    await buildah("bud", "--quiet", "--layers", "--pull-never", "--tag", name, context);
+    return name;
+  } finally {
+    rmSync(context, { recursive: true, force: true });
+  }
+}
+
 /** Builds the base image for another architecture, with the pinned Node and without npm. Returns its name. */
 export async function crossBaseImage(architecture: Architecture): Promise<string> {
   const node = `node-linux-${NODE_ARCH[architecture]}`;

@@ -13,7 +13,7 @@ import type { Architecture } from "../release/architecture.ts";
 import { buildKubeadmImage, type Mode } from "../release/kubeadm-image.ts";
 import { etcdctlBinary } from "../programs/etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
-import { baseImage } from "./base-image.ts";
+import { checkoutBaseImage } from "./base-image.ts";
 import { buildah, clearLayersOverLimit } from "./buildah.ts";
 import { npmSecrets, npmSettings } from "./npm-secrets.ts";
 import { withFileLock } from "./file-lock.ts";
@@ -47,7 +47,7 @@ async function build({
 }: ImageOptions): Promise<string> {
   const startMs = performance.now();
   clearLayersOverLimit();
-  const base = await baseImage(log);
+  const base = await checkoutBaseImage(folder, log);
   const workFolder = mkdtempSync(join(imageFolder, "kvorum-"));
   try {
     await buildDockerfile(folder, workFolder, [`--build-arg=BASE=${base}`, `--tag=${image}`]);
