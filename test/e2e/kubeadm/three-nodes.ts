@@ -48,7 +48,7 @@ export async function checkThreeNodes(verdicts: Verdicts, booted: KubeadmNode[])
   await goBack(verdicts, remaining, images);
   await verify("after the way back", remaining, "etcd 3.6");
   await second.waitForControllers();
-  await second.run("kubeadm upgrade node");
+  await second.run(`kubeadm upgrade node ${PREFLIGHT}`);
   await verify("after another kubeadm upgrade", remaining, "etcd 3.6");
 }
 
@@ -86,6 +86,8 @@ async function failUpgrade(verdicts: Verdicts, node: KubeadmNode, { version }: T
   const output = await node.refused(`kubeadm upgrade apply ${config} ${PREFLIGHT}`);
   const isRolledBack = output.includes("Etcd was rolled back and is now available");
   verdicts.check(isRolledBack, `a failed upgrade is rolled back${isRolledBack ? "" : `: ${output}`}`);
+  // kubeadm 1.37 reports that once a quorum responds, which can be before the kubelet has restarted this member.
+  await waitUntil("the member is back", () => node.run("etcdctl endpoint health"), RESTART);
 }
 
 async function upgrade(verdicts: Verdicts, nodes: readonly KubeadmNode[], images: TrialImages): Promise<void> {
