@@ -171,13 +171,13 @@ export class ClusterUnderTest {
     return `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
   }
 
-  /** Waits until at least one member is serving, and returns all serving members. */
-  async servingMembers(): Promise<readonly NamedClient[]> {
+  /** Waits until the observer sees `count` members serve, and returns all that do. It can lag behind the status. */
+  async servingMembers(count = 1): Promise<readonly NamedClient[]> {
     return waitUntil(
-      `a member of ${this.name} is serving`,
+      `at least ${String(count)} of the members of ${this.name} serve`,
       () => {
         const members = this.observer.servingMembers();
-        return members.length > 0 ? members : undefined;
+        return members.length >= count ? members : undefined;
       },
       { timeoutMs: 120_000, everyMs: POLL_MS },
     );

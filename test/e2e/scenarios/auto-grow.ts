@@ -24,7 +24,7 @@ export const scenario: Scenario = {
     );
     await cluster.waitUntilSettled(3);
     await write("b", 30);
-    for (const { name, client } of await cluster.servingMembers()) {
+    for (const { name, client } of await cluster.servingMembers(3)) {
       const { dbSize, dbSizeQuota, errors } = await client.maintenance.status({});
       const exceedsOldQuota = dbSize > 128 * MEBIBYTE && Number(dbSizeQuota) === 192 * MEBIBYTE && errors.length === 0;
       test.check(exceedsOldQuota, `${name} has ${String(dbSize)} bytes under a quota of ${String(dbSizeQuota)}`);

@@ -54,7 +54,7 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
     `restored after ${seconds()} at revision ${String(restore.restoredRevision)}`,
   );
   await copy.waitUntilSettled(3);
-  const restoredMembers = await copy.servingMembers();
+  const restoredMembers = await copy.servingMembers(3);
   for (const { name, client } of restoredMembers) {
     const response = await client.maintenance.hashKV({ revision: BigInt(revision) });
     test.check(

@@ -29,7 +29,7 @@ export const scenario: Scenario = {
       await put(client, "again");
     });
     await waitForReason(test, "SpaceLow", "EnoughSpace");
-    for (const { name, client } of await cluster.servingMembers()) {
+    for (const { name, client } of await cluster.servingMembers(3)) {
       const { dbSize, errors } = await client.maintenance.status({});
       test.check(dbSize < MEBIBYTE && errors.length === 0, `${name} has ${String(dbSize)} bytes and no alarm`);
     }

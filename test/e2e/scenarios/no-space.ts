@@ -32,7 +32,7 @@ export const scenario: Scenario = {
       await followRunbook(test, "no-space.md#free-space", { ETCDCTL_ENDPOINTS: endpoint });
       await waitForReason(test, "Ready", "ClusterAvailable");
       for (let n = 0; n < 3; n++) await put();
-      for (const member of await cluster.servingMembers()) {
+      for (const member of await cluster.servingMembers(3)) {
         const { dbSize, errors } = await member.client.maintenance.status({});
         test.check(
           dbSize < QUOTA_BYTES / 2 && errors.length === 0,

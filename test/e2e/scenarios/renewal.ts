@@ -15,7 +15,7 @@ export const scenario: Scenario = {
       `after ${time} the volumes are ${volumeSummary}`,
     );
     test.check(cluster.observer.allMemberIds().size === 6, "each member was replaced once");
-    for (const { name, client } of await cluster.servingMembers()) {
+    for (const { name, client } of await cluster.servingMembers(3)) {
       const { dbSizeQuota } = await client.maintenance.status({});
       test.check(Number(dbSizeQuota) === 2 ** 28, `${name} has a quota of ${String(dbSizeQuota)}`);
     }
