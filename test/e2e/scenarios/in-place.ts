@@ -33,7 +33,7 @@ export const scenario: Scenario = {
     await waitForCompletedRestore(test, createdRestore.slice(createdRestore.indexOf("/") + 1));
     await restoredCluster.waitUntilSettled(3);
     test.report(`restored and settled after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-    const servingMembers = await restoredCluster.servingMembers();
+    const servingMembers = await restoredCluster.servingMembers(3);
     const [firstMember] = servingMembers;
     const restoredKeys = firstMember ? await readAppendedKeys(firstMember.client) : new Map<string, never>();
     const backedUpWrites = writer.writes.filter((write) => write.revision <= revision);

@@ -78,7 +78,7 @@ async function writeLargeValues(cluster: ClusterUnderTest, prefix: string, value
 }
 
 async function hasValues(cluster: ClusterUnderTest, values: ReadonlyMap<string, Buffer>): Promise<boolean> {
-  const members = await cluster.servingMembers();
+  const members = await cluster.servingMembers(3);
   for (const { client } of members) {
     const { kvs } = await client.kv.range({ key: Buffer.from("large/"), rangeEnd: Buffer.from("large0") });
     const isEqual = kvs.every(({ key, value }) => values.get(Buffer.from(key).toString())?.equals(value));
