@@ -99,7 +99,7 @@ export class ObjectChurn {
       const kind = KINDS[random.below(KINDS.length)] ?? "secrets";
       const key = `${kind}/churn-${String(writer)}-${String(random.below(objectsPerWriter))}`;
       // One change in four deletes the object, if it exists.
-      await this.#change(key, kind, random.below(4) === 0);
+      await this.#change(key, kind, random.below(4) === 0 && this.#model.mayDelete(key));
       await sleep(pauseMs);
     }
   }

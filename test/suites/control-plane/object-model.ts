@@ -10,10 +10,11 @@ export type StateOrAbsent = ObjectState | "absent";
  * Tracks the possible states of a writer's objects, based on the responses that it received. After a response, an
  * object has one possible state. After a write without a response it has two, until a later response or a read decides
  * between them. Every write carries the version that it changes, so a write whose response was lost cannot take effect
- * after the next acknowledged write.
+ * after the next acknowledged write. A creation carries none: see `mayDelete`.
  */
 export class ObjectModel {
   readonly #possible = new Map<string, readonly StateOrAbsent[]>();
+  readonly #keysWithUnansweredCreation = new Set<string>();
 
   /** The keys of all objects that were ever written. */
   get keys(): readonly string[] {
@@ -29,6 +30,11 @@ export class ObjectModel {
     return this.possibleStates(key).length === 1;
   }
 
+  /** Checks whether the object would stay deleted. An unanswered creation can take effect after any later deletion. */
+  mayDelete(key: string): boolean {
+    return !this.#keysWithUnansweredCreation.has(key);
+  }
+
   /** Records an acknowledged write. Its state becomes the only possible one. */
   recordAcknowledged(key: string, state: StateOrAbsent): void {
     this.#possible.set(key, [state]);
@@ -36,6 +42,7 @@ export class ObjectModel {
 
   /** Records a write that got no response. Its state becomes possible in addition to the others. */
   recordUnanswered(key: string, state: StateOrAbsent): void {
+    if (this.possibleStates(key)[0] === "absent") this.#keysWithUnansweredCreation.add(key);
     this.#possible.set(key, [...this.possibleStates(key), state]);
   }
 

@@ -62,6 +62,15 @@ describe("the model of one writer's objects", () => {
     expect(model.isCertain("o")).toBe(false);
   });
 
+  test("forbids the deletion of an object only after an unanswered creation", () => {
+    const model = modelWithOneWrite();
+    for (const key of ["o", "new"]) {
+      model.recordUnanswered(key, { content: "two" });
+      model.recordAcknowledged(key, stateAt("three", 3));
+    }
+    expect([model.mayDelete("o"), model.mayDelete("new")]).toEqual([true, false]);
+  });
+
   test("rules out an unanswered write once a later write is acknowledged", () => {
     const model = modelWithOneWrite();
     model.recordUnanswered("o", { content: "two" });
