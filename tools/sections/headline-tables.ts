@@ -35,10 +35,11 @@ export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
       "Their memory": { ...STEADY.three, ...FIGURES.memory },
       "The median time of an update in it": { ...STEADY.three, figure: "update, median ms" },
       "The time of a namespace list under light load": { ...STEADY.lists, ...list },
-      "The time until [1,000 clients](performance/crowds.md) are served after a follower is killed": {
-        ...crowd("lose a follower"),
+      "The time until [1,000 clients](performance/crowds.md) that connect at once are served": {
+        ...crowd("connect"),
         ...served,
       },
+      "The same after a follower is killed": { ...crowd("lose a follower"), ...served },
       "The same after a graceful restart": { ...crowd("rolling restart"), ...served },
       "A bystander's longest wait beside those clients": { ...crowd("steady"), ...wait },
       "The same while one client creates 10,000 watches": { ...crowd("one client creates 10,000 watches"), ...wait },
