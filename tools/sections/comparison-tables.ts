@@ -256,4 +256,18 @@ export const COMPARISON_TABLES: Readonly<Record<string, FigureTable>> = {
     }),
     columns: { "CPU time per put, relative to no policy": { show: "Ratio" } },
   },
+  archive: {
+    corner: "Figure",
+    report: "archive",
+    rows: subjects({
+      "The member's CPU time per put without the archiver, µs": "members' CPU time per put without the archiver, µs",
+      "The same with it, µs": "members' CPU time per put with the archiver, µs",
+      "The archiver's peak memory, MiB": "archiver's peak RSS under the load, MiB",
+      "Writes lost with the whole cluster just before an upload, s": "writes lost with the members and the archiver, s",
+      "An ordinary backup, s": "ordinary backup, s",
+      "A rebuild, s": "rebuild, s",
+      "The list of segments for 30 days, MiB": "list of 30 days, MiB",
+    }),
+    columns: { Median: { show: "Median" } },
+  },
 };
