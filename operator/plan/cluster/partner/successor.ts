@@ -45,11 +45,12 @@ function isSuccessor(observation: Observation, rival: RunningMember): boolean {
       ? stayingClaims(observation).some(({ formerUid, isStandby }) => formerUid !== undefined && !isStandby)
       : partner?.role !== "Standby";
   const role = partnerRole(observation);
-  // Volumes from before the pair, or from an older operator, have no role. During an adoption, any serving partner then
-  // counts as the successor. In a running site, only a failover explains a revision so far above this site's.
+  // Volumes from before the pair, or from an older operator, have no role. During an adoption, or a replacement of
+  // the data, which raises this site's revision too, any serving partner then counts as the successor. In a running
+  // site, only a failover explains a revision so far above this site's.
   const hasFailedOver = role
     ? role === "Standby"
-    : ownId === undefined || rival.revision > (recorded.highestRevision ?? 0) + REVISION_BUMP / 2;
+    : recorded.clusterId === undefined || rival.revision > (recorded.highestRevision ?? 0) + REVISION_BUMP / 2;
   return holdsVoters && hasFailedOver;
 }
 

@@ -207,3 +207,11 @@ test("an old primary that is kept is no longer replaced once the other site foll
   await play(["loseSite", "y"], ["applyManifest", "y"]);
   expect([rolesOf(course.simulation), ...successorsOf("x")].join("")).toBe("Primary,Standby");
 });
+
+test("a site that sees its successor during an in-place restore stays stopped when the link fails again", async () => {
+  await play(["toggleLink"], ["restoreVolumes", "x", BEFORE_JOIN], ["followAdvice", "y"], ["adopt", "x"]);
+  await course.play("restoreInPlace", ["x"], 7);
+  await play(["toggleLink"], ["toggleLink"]);
+  expect(moves.primaryOf("x")).toBeUndefined();
+  expect(moves.condition("x", "Ready").message).toContain("spec.ignoreSuccessor");
+});
