@@ -1,5 +1,6 @@
 import { execFile } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { NODE_ARCH, type Architecture } from "../release/architecture.ts";
@@ -34,14 +35,10 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
   if (isCurrent && (await buildah("images", "--quiet", "--filter", `reference=${BASE_IMAGE}`)) !== "")
     return BASE_IMAGE;
   log("making the base image: Debian's C++ library and Node");
-  const context = join(imageFolder, "base");
-  rmSync(context, { recursive: true, force: true });
-  mkdirSync(context, { recursive: true });
-  await Promise.all([writeDebianRoot(join(context, "debian.tar")), downloadNpmPackage(NPM, context, "npm.tgz")]);
-  copyFileSync(process.execPath, join(context, "node"));
-  writeFileSync(join(context, "Dockerfile"), DOCKERFILE);
-  await buildah("bud", "--quiet", "--tag", BASE_IMAGE, context);
-  rmSync(context, { recursive: true, force: true });
+  await buildImage(BASE_IMAGE, DOCKERFILE, [], async (context) => {
+    await Promise.all([writeDebianRoot(join(context, "debian.tar")), downloadNpmPackage(NPM, context, "npm.tgz")]);
+    await copyFile(process.execPath, join(context, "node"));
+  });
   writeFileSync(stampFile, stamp);
   return BASE_IMAGE;
 }
@@ -52,32 +49,40 @@ export async function checkoutBaseImage(folder: string, log: (line: string) => v
   const node = join(folder, "node_modules/.bin/node");
   const version = existsSync(node) ? (await run(node, ["--version"])).stdout.trim() : process.version;
   if (version === process.version) return base;
-  const name = `${BASE_IMAGE}-${version}`;
-  const context = mkdtempSync(join(imageFolder, "base-"));
-  try {
-    copyFileSync(node, join(context, "node"));
-    writeFileSync(join(context, "Dockerfile"), `FROM ${base}\nCOPY node /usr/local/bin/node\n`);
-    await buildah("bud", "--quiet", "--layers", "--pull-never", "--tag", name, context);
-    return name;
-  } finally {
-    rmSync(context, { recursive: true, force: true });
-  }
+  const dockerfile = `FROM ${base}\nCOPY node /usr/local/bin/node\n`;
+  return buildImage(`${BASE_IMAGE}-${version}`, dockerfile, ["--layers", "--pull-never"], (context) =>
+    copyFile(node, join(context, "node")),
+  );
 }
 
 /** Builds the base image for another architecture, with the pinned Node and without npm. Returns its name. */
-export async function crossBaseImage(architecture: Architecture): Promise<string> {
-  const node = `node-linux-${NODE_ARCH[architecture]}`;
-  const name = `${BASE_IMAGE}-${architecture}`;
+export function crossBaseImage(architecture: Architecture): Promise<string> {
+  const dockerfile = "FROM scratch\nADD debian.tar /\nCOPY package/bin/node /usr/local/bin/node\n";
+  return buildImage(
+    `${BASE_IMAGE}-${architecture}`,
+    dockerfile,
+    [`--platform=linux/${architecture}`],
+    async (context) => {
+      await writeDebianRoot(join(context, "debian.tar"), `--architectures=${architecture}`);
+      await downloadNpmPackage(`node-linux-${NODE_ARCH[architecture]}@${NODE_VERSION}`, context, "node.tgz");
+      await run("tar", ["--no-same-owner", "-xzf", "node.tgz", "package/bin/node"], { cwd: context });
+    },
+  );
+}
+
+/** Builds an image from a temporary context, into which `addFiles` writes. Returns its name. */
+async function buildImage(
+  name: string,
+  dockerfile: string,
+  flags: readonly string[],
+  addFiles: (context: string) => Promise<void>,
+): Promise<string> {
+  mkdirSync(imageFolder, { recursive: true });
   const context = mkdtempSync(join(imageFolder, "base-"));
   try {
-    await writeDebianRoot(join(context, "debian.tar"), `--architectures=${architecture}`);
-    await downloadNpmPackage(`${node}@${NODE_VERSION}`, context, "node.tgz");
-    await run("tar", ["--no-same-owner", "-xzf", "node.tgz", "package/bin/node"], { cwd: context });
-    writeFileSync(
-      join(context, "Dockerfile"),
-      "FROM scratch\nADD debian.tar /\nCOPY package/bin/node /usr/local/bin/node\n",
-    );
-    await buildah("bud", "--quiet", `--platform=linux/${architecture}`, "--tag", name, context);
+    await addFiles(context);
+    writeFileSync(join(context, "Dockerfile"), dockerfile);
+    await buildah("bud", "--quiet", ...flags, "--tag", name, context);
     return name;
   } finally {
     rmSync(context, { recursive: true, force: true });
