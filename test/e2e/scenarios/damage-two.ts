@@ -74,7 +74,9 @@ async function checkBackup(test: TestCase, cluster: ClusterUnderTest): Promise<v
   const { code, text } = await runPlugin(test, ["backup", "x", "--name=b"]);
   test.check(code === 0 && /warning: .*damaged data[^]*verified revision/.test(text), `the backup succeeds${text}`);
   const { member, revision, hashKV } = await waitForVerifiedBackup(test, "b");
-  const { client } = (await cluster.servingMembers()).find(({ name }) => name === "x-2");
+  const { client } = await waitUntil("x-2 serves", () =>
+    cluster.observer.servingMembers().find(({ name }) => name === "x-2"),
+  );
   const { hash } = await client.maintenance.hashKV({ revision: BigInt(revision) });
   test.check(member === "x-2" && hash === hashKV, `it is from the intact member ${member}, and has that member's hash`);
 }
