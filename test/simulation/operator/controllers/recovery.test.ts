@@ -56,7 +56,7 @@ test("records the highest revision from members and from a restore, and keeps it
   await recover();
   simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
   await simulation.runUntil("the cluster is hibernated", () => condition("Hibernated")?.status === "True");
-  expect(clusterStatus().highestRevision).toBe(900);
+  expect(clusterStatus().highestRevision).toBe(1_000_000_900);
 });
 
 function selectedPods(pods: readonly StoredObject[]): readonly string[] {

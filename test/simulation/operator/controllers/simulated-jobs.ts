@@ -1,10 +1,12 @@
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
 import { findCondition, isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
+import { HIGHEST_REVISION_VARIABLE } from "../../../../operator/types/names.ts";
+import { REVISION_BUMP } from "../../../../operator/types/restore/restored-marker.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
 import { SimulatedArchives } from "./simulated-archives.ts";
-import { APPLIED_INDEX, type SimulatedMembers } from "./simulated-members.ts";
+import { APPLIED_INDEX, revisionOf, type SimulatedMembers } from "./simulated-members.ts";
 import type { StoredObjects } from "./stored-objects.ts";
 
 interface JobSpec {
@@ -165,10 +167,12 @@ export class SimulatedJobs {
     const claim = this.#objects.get("claims", mounted?.claimName ?? "");
     const disk = this.#members.disks.get(claim.metadata.uid);
     if (!disk) throw new Error(`${claim.metadata.name} has no volume`);
-    const { command } = containers[0];
+    const { command, env } = containers[0];
     if (command.includes("--replace")) {
-      disk.preparedFor = flagValue(command, "cluster-uid");
-      return { ok: true, command: "restore-fetch", outcome: "Restored", revision: 900 };
+      const highestRevision = Number(env.find(({ name }) => name === HIGHEST_REVISION_VARIABLE).value);
+      const revision = Math.max(900, revisionOf(disk), highestRevision) + REVISION_BUMP;
+      Object.assign(disk, { preparedFor: flagValue(command, "cluster-uid"), preparedRevision: revision });
+      return { ok: true, command: "restore-fetch", outcome: "Restored", revision };
     }
     if (disk.memberId !== undefined) return { ok: true, command: "restore-fetch", outcome: "Owned" };
     disk.isRestored = true;
@@ -196,7 +200,9 @@ export class SimulatedJobs {
     this.stored.add(key);
     this.snapshotsUploaded++;
     const result = this.#uploadResult(key, flag("backup"), flag("cluster-uid"), flag("endpoint").split(",")[0] ?? "");
-    return { ...result, raftIndex: APPLIED_INDEX + this.#unappliedEntries(volumes) };
+    const { revisionOffset = 0 } = this.#members.allRafts.find(({ clusterId }) => clusterId === result.clusterID) ?? {};
+    const raftIndex = APPLIED_INDEX + this.#unappliedEntries(volumes);
+    return { ...result, revision: result.revision + revisionOffset, raftIndex };
   }
 
   /** Returns the number of entries that only a Job that mounts a member's volume can read. */

@@ -48,7 +48,12 @@ export interface Disk {
   preparedFor?: string | undefined;
   /** Whether that data is the member's own, for a failover in place. */
   isPromoted?: boolean;
+  /** The revision at which that data starts. */
+  preparedRevision?: number;
 }
+
+/** Returns the revision of the member on this volume. */
+export const revisionOf = ({ raft, history = [] }: Disk): number => (raft?.revisionOffset ?? 0) + history.length;
 
 /** The running process of a pod. */
 export interface PodProcess {
@@ -104,7 +109,7 @@ export class SimulatedMembers {
   /** Runs before a pod uses a permit. */
   onPermit: ((process: PodProcess, permit: Permit) => void) | undefined;
   readonly #nowMs: () => number;
-  readonly #promotions = new WeakMap<PodProcess, { state: string; error?: string | undefined }>();
+  readonly #promotions = new WeakMap<PodProcess, { state: string; error?: string; revision?: number }>();
   #raftCount = 0;
 
   constructor(nowMs: () => number) {
@@ -186,21 +191,25 @@ export class SimulatedMembers {
     }
   };
 
-  #beginPromotion(process: PodProcess, { memberId, etcdClusterId }): PeerResponse {
+  #beginPromotion(process: PodProcess, { memberId, etcdClusterId, seenRevision, bumpRevision }): PeerResponse {
     const { disk } = process;
     if (this.raftOf(process) || disk.memberId !== memberId || disk.raft?.clusterId !== etcdClusterId)
       return json(409, { error: "the volume does not hold that member" });
-    this.#promotions.set(process, { state: "Running" });
+    this.#promotions.set(process, {
+      state: "Running",
+      revision: Math.max(revisionOf(disk), seenRevision) + bumpRevision,
+    });
     return json(200, {});
   }
 
   #finishPromotion(): string | undefined {
     const process = this.processes.values().find((other) => this.#promotions.get(other)?.state === "Running");
     if (!process) return undefined;
+    const { revision: preparedRevision } = this.#promotions.get(process);
     this.#promotions.delete(process);
     if (this.promotionError !== undefined)
       this.#promotions.set(process, { state: "Failed", error: this.promotionError });
-    else Object.assign(process.disk, { preparedFor: process.clusterUid, isPromoted: true });
+    else Object.assign(process.disk, { preparedFor: process.clusterUid, isPromoted: true, preparedRevision });
     return `${process.podName} has tried to promote its volume`;
   }
 
@@ -233,7 +242,7 @@ export class SimulatedMembers {
     };
     const { memberId, permit } = disk;
     if (hasPreparedRestore(process)) {
-      const promotion = disk.isPromoted && { state: "Prepared", revision: 1e9 + disk.history.length };
+      const promotion = disk.isPromoted && { state: "Prepared", revision: disk.preparedRevision };
       return { ...base, phase: "Waiting", volume: "Empty", promotion };
     }
     if (disk.incarnation !== undefined && disk.incarnation !== clusterUid)
@@ -327,7 +336,9 @@ export class SimulatedMembers {
     if (permit.mode !== "Join") {
       if (this.rafts.has(clusterUid)) throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
       disk.memberId = this.#bootstrap(clusterUid, permit.initialCluster[0].peerUrls[0]);
-      disk.raft = Object.assign(this.rafts.get(clusterUid), { history: disk.history ?? [] });
+      const { history = [], preparedRevision = history.length } = disk;
+      const revisionOffset = preparedRevision - history.length;
+      disk.raft = Object.assign(this.rafts.get(clusterUid), { history, revisionOffset });
       return true;
     }
     const candidates = this.allRafts.filter((other) => other.find(permit.memberId));
@@ -459,7 +470,7 @@ export class SimulatedMembers {
     const raft = process && this.raftOf(process);
     const id = process?.disk.memberId;
     return raft && id !== undefined && raft.find(id)
-      ? { raft, id, revision: process.disk.history?.length, release: process.release, quotaBytes: process.quotaBytes }
+      ? { raft, id, revision: revisionOf(process.disk), release: process.release, quotaBytes: process.quotaBytes }
       : undefined;
   }
 }

@@ -33,6 +33,8 @@ export class SimulatedRaft {
   removed: readonly HexId[] = [];
   /** The acknowledged writes, each with a number of its own. */
   history: readonly number[] = [];
+  /** How far failovers and restores have raised the revision above the number of writes. */
+  revisionOffset = 0;
   leader: HexId | undefined;
   term = 1;
   switchovers = 0;

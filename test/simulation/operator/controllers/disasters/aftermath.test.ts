@@ -208,9 +208,27 @@ test("an old primary that is kept is no longer replaced once the other site foll
   expect([rolesOf(course.simulation), ...successorsOf("x")].join("")).toBe("Primary,Standby");
 });
 
-test("a site that sees its successor during an in-place restore stays stopped when the link fails again", async () => {
-  await play(["toggleLink"], ["restoreVolumes", "x", BEFORE_JOIN], ["followAdvice", "y"], ["adopt", "x"]);
-  await course.play("restoreInPlace", ["x"], 7);
+const RETURN_WITHOUT_ROLE = [
+  ["toggleLink"],
+  ["restoreVolumes", "x", BEFORE_JOIN],
+  ["followAdvice", "y"],
+  ["adopt", "x"],
+];
+
+test("a running site on volumes from before the pair recognizes its successor by the revision", async () => {
+  await play(...RETURN_WITHOUT_ROLE, ["toggleLink"]);
+  const { clusterID } = moves.cluster("y").status;
+  expect(successorsOf("x")).toEqual([clusterID, clusterID]);
+});
+
+test.each([
+  ["an in-place restore", [], "restoreInPlace"],
+  ["a recovery", [["loseDisk", "x", 0]], "recover"],
+])("a site that sees its successor during %s stays stopped when the link fails again", async (_, prelude, request) => {
+  await play(...RETURN_WITHOUT_ROLE, ...prelude);
+  const hasRaisedRevision = () => moves.cluster("x").status.highestRevision > 1e9;
+  await course.play(request, ["x", true], undefined, hasRaisedRevision);
+  expect(hasRaisedRevision()).toBe(true);
   await play(["toggleLink"], ["toggleLink"]);
   expect(moves.primaryOf("x")).toBeUndefined();
   expect(moves.condition("x", "Ready").message).toContain("spec.ignoreSuccessor");

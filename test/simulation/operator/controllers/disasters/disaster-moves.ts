@@ -97,8 +97,8 @@ export class DisasterMoves {
     });
     const { raft } = claims.find(({ disk }) => disk.raft)?.disk ?? {};
     if (!raft || claims.some(({ disk }) => disk.raft !== raft)) return false;
-    const { clusterId, removed, history, switchovers } = raft;
-    const state = { clusterId, removed, history, switchovers, members: structuredClone(raft.members) };
+    const { clusterId, removed, history, revisionOffset, switchovers } = raft;
+    const state = { clusterId, removed, history, revisionOffset, switchovers, members: structuredClone(raft.members) };
     const isStandby = raft.find(claims[0].disk.memberId)?.isStandby;
     return this.#copies.get(name).push({ claims, state, followed: isStandby ? raft : undefined });
   }
