@@ -1,7 +1,7 @@
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
-import { faultsOf, unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
+import { faultsOf, hasFreshVolume, unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
@@ -10,7 +10,7 @@ import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { hasDiverged, partnerProblem } from "../partner/site-members.ts";
-import { memberPods } from "../storage/kept-copies.ts";
+import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
 
 /** How long a cluster that leaves hibernation may make no progress before it is reported as QuorumLost. */
 const RESUMING_MS = 600_000;
@@ -78,7 +78,15 @@ function waitForQuorum(observation: Observation): Decision {
   const isResuming = inFlight?.type === "Resume" && stalledForMs(observation, inFlight.startedMs, pods) < RESUMING_MS;
   if (dependsOnPartner(observation) && (!isResuming || pods.some(({ process }) => process.kind === "Running")))
     return wait("PartnerUnreachable", partnerProblem(observation), RETRY_MS.pod, inFlight);
-  return wait(isResuming ? "Resuming" : "QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
+  const reason = isResuming && !hasLostMajority(observation) ? "Resuming" : "QuorumLost";
+  return wait(reason, quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
+}
+
+/** Checks whether so many volumes are empty or gone that the other members cannot form a quorum. */
+function hasLostMajority(observation: Observation): boolean {
+  const lost = memberPods(observation).filter(hasFreshVolume).length;
+  const remaining = (memberReplicas(observation) ?? 0) - lost;
+  return !dependsOnPartner(observation) && remaining < majority(observation.recorded.voters ?? 1);
 }
 
 /**

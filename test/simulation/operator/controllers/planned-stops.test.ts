@@ -59,3 +59,18 @@ test.each([
   await simulation.settle();
   expect([reasons.has("QuorumLost"), warnings.includes("QuorumLost")]).toEqual([isLost, isLost]);
 });
+
+test.each([
+  [[0], "False"],
+  [[2], "False"],
+  [[0, 1], "True"],
+  [[1, 2], "True"],
+])("a cluster that resumes without the volumes %j has RecoveryPossible %s at once", async (ordinals, expected) => {
+  const warnings = await watchWarnings(3);
+  await simulation.settle({ replicas: 0 });
+  simulation.hasDisasters = true;
+  for (const ordinal of ordinals) simulation.objects.delete("claims", `data-x-${ordinal}`);
+  await simulation.settle({ replicas: 3 });
+  const { status } = simulation.cluster().status.conditions.find(({ type }) => type === "RecoveryPossible");
+  expect([status, warnings.includes("QuorumLost")]).toEqual([expected, expected === "True"]);
+});
