@@ -3,7 +3,7 @@ import type { Decision } from "../decision.ts";
 import { restoreSeedVolume } from "./restore-seed-volume.ts";
 import { unhealthyPodMessage, podAt, seedOrdinal } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
-import { prepareSeed } from "../partner/promote-volume.ts";
+import { prepareSeed, reportFailingSeed } from "../partner/promote-volume.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 
@@ -65,7 +65,8 @@ function startSeed(observation: Observation): Decision {
   const bootstrapping = bootstrapOperation(observation);
   const pod = podAt(observation, seedOrdinal(observation));
   const process = pod?.process;
-  if (!pod || !process || pod.terminating || process.kind === "Unreachable") return waitForSeed(observation);
+  if (!pod || !process || pod.terminating || process.kind === "Unreachable")
+    return reportFailingSeed(observation) ?? waitForSeed(observation);
   if (process.kind === "Waiting" && process.volume !== "Owned")
     return prepareSeed(observation, pod) ?? grantPermitIfSafe(observation, pod, process.volume);
   if (!seed || seed.started) return waitForSeed(observation);

@@ -1,12 +1,13 @@
-import { claimName } from "../../../types/names.ts";
+import { claimName, podName } from "../../../types/names.ts";
 import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
 import type { Decision } from "../decision.ts";
+import { failingPods } from "../status/failing-pods.ts";
 import { isAdoptionTarget } from "../lifecycle/adopt.ts";
 import { bootstrapOperation } from "../lifecycle/bootstrap-operation.ts";
 import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
-import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
+import { claimAt, podAt, seedOrdinal, unhealthyPodMessage } from "../member-pod.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import type { Promotion } from "../promotion.ts";
 import { hasQuorum } from "../quorum.ts";
@@ -113,9 +114,21 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
     );
   const cause = promotion?.error ?? unhealthyPodMessage(observation, ordinal);
   const replace = volume === "Lost" ? `run ${deleteDiskCommand(observation, ordinal)}, ` : "";
-  const retry = promotion ? `run "kubectl delete pod ${name}" to try again, or ` : replace;
-  const remedy = `${retry}remove spec.recovery, and then name another member`;
-  return wait("RecoveryBlocked", `${name} cannot be promoted (${cause}): ${remedy}`, RETRY_MS.pod, operation);
+  return blockPromotion(observation, cause, promotion ? `run "kubectl delete pod ${name}" to try again, or ` : replace);
+}
+
+/** Reports a seed whose pod cannot run, while the request can still be withdrawn. */
+export function reportFailingSeed(observation: Observation): Decision | undefined {
+  const { promotion } = observation.inPlaceRestore?.inProgress ?? {};
+  if (!promotion || observation.recorded.seed || !failingPods(observation).includes(promotion.ordinal))
+    return undefined;
+  return blockPromotion(observation, unhealthyPodMessage(observation, promotion.ordinal), "get its pod running, or ");
+}
+
+function blockPromotion(observation: Observation, cause: string, retry: string): Decision {
+  const name = podName(observation.cluster.name, seedOrdinal(observation));
+  const message = `${name} cannot be promoted (${cause}): ${retry}remove spec.recovery, and then name another member`;
+  return wait("RecoveryBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
 /**

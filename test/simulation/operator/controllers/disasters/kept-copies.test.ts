@@ -125,3 +125,15 @@ test("a failover through a store does not restore over a volume that it cannot b
   await play(["toggleLink"], ["toggleLink"], ["stopPod", "y", 0], ["recover", "y", false]);
   expect([voters().length, copiesOf(write)]).toEqual([2, expect.toSatisfy((copies) => copies >= 1)]);
 });
+
+test("a failover whose pod cannot run advises another member, and that advice ends the outage", async () => {
+  await start(2);
+  await play(["loseSite", "x"]);
+  await course.play("followAdvice", ["y"], undefined, () => course.simulation.members.calls.includes("promote"));
+  await play(["stopPod", "y", 0]);
+  expect(moves.condition("y", "Ready").message).toMatch(
+    /y-0 cannot be promoted.*CrashLoopBackOff.*name another member/,
+  );
+  await play(["followAdvice", "y"], ["followAdvice", "y"]);
+  expect(voters()).toContain(1);
+});
