@@ -3,13 +3,14 @@ import { otherSite, SITES } from "./disaster-moves.ts";
 
 /**
  * Checks that a stopped site that has ever seen its successor does not serve as a primary again on the same volumes,
- * until the other site follows it.
+ * until the other site follows it. If both sites fail over during one cut of the link, neither is the other's successor.
  */
 export class SuccessorRule {
   #moves;
   /** By site: the claims that it had when its standby failed over, and for how many rounds it has seen the result. */
   #replaced = new Map();
   #roundsStopped = new Map();
+  #failedOverInCut = new Set();
 
   constructor(moves) {
     this.#moves = moves;
@@ -21,10 +22,13 @@ export class SuccessorRule {
     const voters = disks.filter(({ raft, memberId }) => raft?.find(memberId)?.isLearner === false);
     this.#replaced.set(otherSite(name), { disks: voters, clusterId: voters[0]?.raft.clusterId, roundsSeen: 0 });
     this.#replaced.delete(name);
+    if (this.#failedOverInCut.has(otherSite(name))) this.#replaced.clear();
+    this.#failedOverInCut.add(name);
     this.#roundsStopped.clear();
   }
 
   check() {
+    if (!this.#moves.isCut) this.#failedOverInCut.clear();
     for (const name of SITES) {
       const replaced = this.#replaced.get(name);
       const cluster = this.#moves.cluster(name);
