@@ -5,6 +5,7 @@ import type { Decision } from "../decision.ts";
 import { claimAt, unhealthyPodMessage, podAt } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
+import { hasQuorum } from "../quorum.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 import type { GrantAdopt, TakeClaim, TakeObjects } from "../step.ts";
 import { memberPods } from "../storage/kept-copies.ts";
@@ -30,7 +31,9 @@ export function adopt(observation: Observation): Decision | undefined {
   if (cluster.adopt === undefined) return reportRetainedClaims(observation) ?? adoptVolume(observation);
   const hasClusterId =
     recorded.clusterId !== undefined || pods.some((pod) => !pod.isForFormerData && "clusterId" in pod.process);
-  if (hasClusterId) return adoptClaim(observation) ?? adoptVolume(observation);
+  // A cluster that serves records its ID first. The next permit may be refused, and the status must describe that cluster.
+  const isUnrecorded = recorded.clusterId === undefined && hasQuorum(observation);
+  if (hasClusterId) return adoptClaim(observation) ?? (isUnrecorded ? undefined : adoptVolume(observation));
   if (cluster.desired === 0) return undefined;
   return adoptClaim(observation) ?? awaitAllPods(observation) ?? adoptVolume(observation) ?? waitForQuorum(observation);
 }
