@@ -28,16 +28,16 @@ function adoptingCluster(overrides: Parameters<typeof observed>[1] = {}): Observ
   });
 }
 
-test("adopts all retained members before it records the cluster ID, and does not bootstrap", () => {
+test("adopts all retained members, records the cluster ID once a majority serves, and does not bootstrap", () => {
   expect(new PlanRunner(adoptionWorld(3)).runUntilSettled()).toEqual([
     "ScaleStatefulSet 3",
     "GrantAdopt x-0",
     "TakeClaim 0",
     "GrantAdopt x-1",
     "TakeClaim 1",
+    "LatchCluster",
     "GrantAdopt x-2",
     "TakeClaim 2",
-    "LatchCluster",
     "None AsWanted",
   ]);
 });
