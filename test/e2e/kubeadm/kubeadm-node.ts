@@ -156,6 +156,9 @@ export class KubeadmNode {
     const name = `probe-${Date.now()}`;
     const options = { timeoutMs: 360_000, everyMs: 1000 };
     await waitUntil("the API server takes a write", () => this.kubectl(`create namespace ${name}`), options);
+    // A node counts as ready for 50 s after its kubelet has lost its API server.
+    const sinceMs = Date.now();
+    await waitUntil("every kubelet has renewed its lease", () => this.#haveLeasesSince(sinceMs), options);
     await waitUntil("the nodes are ready", () => this.kubectl("wait --for=condition=Ready nodes --all"), options);
     await waitUntil("the controllers run", () => this.kubectl(`get serviceaccount default -n ${name}`), options);
     await waitUntil(
@@ -163,6 +166,11 @@ export class KubeadmNode {
       () => this.kubectl("wait --for=condition=Ready pods -l tier=control-plane"),
       options,
     );
+  }
+
+  async #haveLeasesSince(sinceMs: number): Promise<true | undefined> {
+    const times = await this.kubectl("get leases -n kube-node-lease -o jsonpath='{.items[*].spec.renewTime}'");
+    return times.split(" ").every((time) => Date.parse(time) > sinceMs) || undefined;
   }
 
   /** Joins another node's control plane, with the command that kubeadm prints. */
