@@ -27,13 +27,14 @@ const QUORUM_WAIT_MS = 600_000;
 export function adopt(observation: Observation): Decision | undefined {
   const { cluster, recorded, inPlaceRestore, pods } = observation;
   if (inPlaceRestore?.inProgress) return undefined;
-  // Removing `spec.bootstrap.adopt` midway does not affect the members of a cluster that is already running.
-  if (cluster.adopt === undefined) return reportRetainedClaims(observation) ?? adoptVolume(observation);
-  const hasClusterId =
-    recorded.clusterId !== undefined || pods.some((pod) => !pod.isForFormerData && "clusterId" in pod.process);
-  // A cluster that serves records its ID first. The next permit may be refused, and the status must describe that cluster.
-  const isUnrecorded = recorded.clusterId === undefined && hasQuorum(observation);
-  if (hasClusterId) return adoptClaim(observation) ?? (isUnrecorded ? undefined : adoptVolume(observation));
+  // Once the cluster has its ID, the adoption finishes even if `spec.bootstrap.adopt` is removed. Until then the field is
+  // needed, because a cluster with neither gets the defaults of a new one.
+  if (recorded.clusterId !== undefined) return adoptClaim(observation) ?? adoptVolume(observation);
+  if (cluster.adopt === undefined) return reportRetainedClaims(observation);
+  if (pods.some((pod) => clusterIdOf(pod) !== undefined)) {
+    // A cluster that serves records its ID first. The next permit may be refused, and the status must describe that cluster.
+    return adoptClaim(observation) ?? (hasQuorum(observation) ? undefined : adoptVolume(observation));
+  }
   if (cluster.desired === 0) return undefined;
   return adoptClaim(observation) ?? awaitAllPods(observation) ?? adoptVolume(observation) ?? waitForQuorum(observation);
 }
@@ -54,9 +55,12 @@ export function adoptObjects(observation: Observation): Decision | undefined {
 
 /** Labels a claim as belonging to this cluster once its member has resumed. A kept copy follows once the cluster serves. */
 function adoptClaim(observation: Observation): Decision | undefined {
-  const { cluster, claims } = observation;
+  const { cluster, claims, recorded } = observation;
   const claim = claims.find(({ formerUid, ordinal, isKept }) => {
-    return formerUid === cluster.adopt && (isKept ? observation.members : hasResumed(podAt(observation, ordinal)));
+    if (formerUid === undefined) return false;
+    const pod = podAt(observation, ordinal);
+    if (formerUid === cluster.adopt) return isKept ? observation.members : hasResumed(pod);
+    return recorded.clusterId !== undefined && clusterIdOf(pod) === recorded.clusterId;
   });
   if (!claim) return undefined;
   const message = `adopting PVC ${claimName(cluster.name, claim.ordinal)}`;
@@ -73,6 +77,10 @@ function hasResumed(pod: Pod | undefined): boolean {
   return pod.process.kind !== "Waiting" || pod.process.volume !== "Foreign";
 }
 
+function clusterIdOf(pod: Pod | undefined): string | undefined {
+  return pod && !pod.isForFormerData && "clusterId" in pod.process ? pod.process.clusterId : undefined;
+}
+
 function adoptVolume(observation: Observation): Decision | undefined {
   const step = memberPods(observation).flatMap((pod) => adoptionPermitStep(observation, pod) ?? [])[0];
   return step && adoptionDecision(observation, step, `${step.pod} is resuming with its existing member identity`);
@@ -83,7 +91,7 @@ function adoptVolume(observation: Observation): Decision | undefined {
  */
 function reportRetainedClaims(observation: Observation): Decision | undefined {
   const { recorded, seedRestore } = observation;
-  return recorded.clusterId !== undefined || recorded.seed || seedRestore ? undefined : adviseAdoption(observation);
+  return recorded.seed || seedRestore ? undefined : adviseAdoption(observation);
 }
 
 function adviseAdoption({ cluster, recorded, claims }: Observation): Decision | undefined {

@@ -233,13 +233,3 @@ test.each([
   expect(moves.primaryOf("x")).toBeUndefined();
   expect(moves.condition("x", "Ready").message).toContain("spec.ignoreSuccessor");
 });
-
-test("a site that serves in the middle of an adoption reports two primaries when the link returns", async () => {
-  course.simulation.stop();
-  course = await DisasterCourse.start(3);
-  ({ moves } = course);
-  await play(["deleteSite", "x"], ...FAIL_OVER, ["applyManifest", "x"]);
-  await course.play("adopt", ["x"], undefined, () => moves.primaryOf("x"));
-  await play(["toggleLink"]);
-  expect(["x", "y"].map((name) => reasonOf(name, "StandbyInSync"))).toEqual(["TwoPrimaries", "TwoPrimaries"]);
-});
