@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -35,7 +35,7 @@ export async function baseImage(log: (line: string) => void): Promise<string> {
   if (isCurrent && (await buildah("images", "--quiet", "--filter", `reference=${BASE_IMAGE}`)) !== "")
     return BASE_IMAGE;
   log("making the base image: Debian's C++ library and Node");
-  await buildImage(BASE_IMAGE, DOCKERFILE, [], async (context) => {
+  await buildFromContext(BASE_IMAGE, DOCKERFILE, [], async (context) => {
     await Promise.all([writeDebianRoot(join(context, "debian.tar")), downloadNpmPackage(NPM, context, "npm.tgz")]);
     await copyFile(process.execPath, join(context, "node"));
   });
@@ -50,7 +50,7 @@ export async function checkoutBaseImage(folder: string, log: (line: string) => v
   const version = existsSync(node) ? (await run(node, ["--version"])).stdout.trim() : process.version;
   if (version === process.version) return base;
   const dockerfile = `FROM ${base}\nCOPY node /usr/local/bin/node\n`;
-  return buildImage(`${BASE_IMAGE}-${version}`, dockerfile, ["--layers", "--pull-never"], (context) =>
+  return buildFromContext(`${BASE_IMAGE}-${version}`, dockerfile, ["--layers", "--pull-never"], (context) =>
     copyFile(node, join(context, "node")),
   );
 }
@@ -58,7 +58,7 @@ export async function checkoutBaseImage(folder: string, log: (line: string) => v
 /** Builds the base image for another architecture, with the pinned Node and without npm. Returns its name. */
 export function crossBaseImage(architecture: Architecture): Promise<string> {
   const dockerfile = "FROM scratch\nADD debian.tar /\nCOPY package/bin/node /usr/local/bin/node\n";
-  return buildImage(
+  return buildFromContext(
     `${BASE_IMAGE}-${architecture}`,
     dockerfile,
     [`--platform=linux/${architecture}`],
@@ -71,7 +71,7 @@ export function crossBaseImage(architecture: Architecture): Promise<string> {
 }
 
 /** Builds an image from a temporary context, into which `addFiles` writes. Returns its name. */
-async function buildImage(
+async function buildFromContext(
   name: string,
   dockerfile: string,
   flags: readonly string[],
@@ -100,5 +100,5 @@ async function downloadNpmPackage(name: string, folder: string, file: string): P
   const { stdout } = await run("npm", ["pack", "--silent", name, "--pack-destination", folder], {
     timeout: STEP_TIMEOUT_MS,
   });
-  copyFileSync(join(folder, stdout.trim()), join(folder, file));
+  await copyFile(join(folder, stdout.trim()), join(folder, file));
 }
