@@ -118,10 +118,17 @@ export function observedPod(
   };
 }
 
-function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCrashed"> {
+function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCrashed" | "isFirstCrash"> {
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   const hasCrashed = status?.containerStatuses?.some(({ lastState }) => (lastState?.terminated?.exitCode ?? 0) !== 0);
-  return { ...(scheduled?.status === "False" && { isUnscheduled: true }), ...(hasCrashed && { hasCrashed }) };
+  const isFirstCrash = status?.containerStatuses?.some(({ state, restartCount }) => {
+    return state?.terminated ? restartCount === 0 : state?.running !== undefined && restartCount === 1;
+  });
+  return {
+    ...(scheduled?.status === "False" && { isUnscheduled: true }),
+    ...(hasCrashed && { hasCrashed }),
+    ...(isFirstCrash && { isFirstCrash }),
+  };
 }
 
 /**

@@ -352,6 +352,8 @@ export interface Pod {
   readonly isUnscheduled?: boolean;
   /** Whether its container has exited with an error before. */
   readonly hasCrashed?: boolean;
+  /** Whether its container has exited once, and is not in a back-off. The kubelet's first restart has no delay. */
+  readonly isFirstCrash?: boolean;
   /** Whether the pod was created for data that an in-place restore has since replaced. */
   readonly isForFormerData?: boolean;
   /** Whether no StatefulSet owns the pod, or its owner is about to release it. */

@@ -7,7 +7,8 @@ import { bootstrapOperation } from "../lifecycle/bootstrap-operation.ts";
 import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
-import { claimAt, podAt, seedOrdinal, unhealthyPodMessage } from "../member-pod.ts";
+import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
+import { nodeProblem } from "../node-problem.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import type { Promotion } from "../promotion.ts";
 import { hasQuorum } from "../quorum.ts";
@@ -114,19 +115,21 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
     );
   const cause = promotion?.error ?? unhealthyPodMessage(observation, ordinal);
   const replace = volume === "Lost" ? `run ${deleteDiskCommand(observation, ordinal)}, ` : "";
-  return blockPromotion(observation, cause, promotion ? `run "kubectl delete pod ${name}" to try again, or ` : replace);
+  const retry = promotion ? `run "kubectl delete pod ${name}" to try again, or ` : replace;
+  return blockPromotion(observation, name, cause, retry);
 }
 
 /** Reports a seed whose pod cannot run, while the request can still be withdrawn. */
 export function reportFailingSeed(observation: Observation): Decision | undefined {
-  const { promotion } = observation.inPlaceRestore?.inProgress ?? {};
-  if (!promotion || observation.recorded.seed || !failingPods(observation).includes(promotion.ordinal))
-    return undefined;
-  return blockPromotion(observation, unhealthyPodMessage(observation, promotion.ordinal), "get its pod running, or ");
+  const { cluster, inPlaceRestore, recorded } = observation;
+  const ordinal = inPlaceRestore?.inProgress?.promotion?.ordinal;
+  if (ordinal === undefined || recorded.seed || !failingPods(observation).includes(ordinal)) return undefined;
+  if (podAt(observation, ordinal)?.isFirstCrash && !nodeProblem(observation, ordinal)) return undefined;
+  const cause = unhealthyPodMessage(observation, ordinal);
+  return blockPromotion(observation, podName(cluster.name, ordinal), cause, "get its pod running, or ");
 }
 
-function blockPromotion(observation: Observation, cause: string, retry: string): Decision {
-  const name = podName(observation.cluster.name, seedOrdinal(observation));
+function blockPromotion(observation: Observation, name: string, cause: string, retry: string): Decision {
   const message = `${name} cannot be promoted (${cause}): ${retry}remove spec.recovery, and then name another member`;
   return wait("RecoveryBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
 }

@@ -137,3 +137,25 @@ test("a failover whose pod cannot run advises another member, and that advice en
   await play(["followAdvice", "y"], ["followAdvice", "y"]);
   expect(voters()).toContain(1);
 });
+
+const EXITED = { terminated: { exitCode: 1, reason: "Error" } };
+test.each([
+  ["has just exited for the first time", { restartCount: 0, state: EXITED }, false],
+  ["is starting after its first crash", { restartCount: 1, state: { running: {} }, lastState: EXITED }, false],
+  ["has exited for the second time", { restartCount: 1, state: EXITED, lastState: EXITED }, true],
+  ["is starting after its second crash", { restartCount: 2, state: { running: {} }, lastState: EXITED }, true],
+  ["cannot pull its image", { restartCount: 0, state: { waiting: { reason: "ErrImagePull" } } }, true],
+])(
+  "a failover whose container %s is blocked only if the kubelet does not restart it at once",
+  async (_, container, isBlocked) => {
+    await start(2);
+    await play(["loseSite", "x"]);
+    await course.play("followAdvice", ["y"], undefined, () => course.simulation.members.calls.includes("promote"));
+    await play(["stopPod", "y", 0]);
+    const { objects } = course.simulation;
+    const containerStatuses = [{ name: "member", ...container }];
+    objects.setStatus("pods", "y-0", { ...objects.get("pods", "y-0").status, containerStatuses });
+    await course.simulation.runUntil("the status is up to date", () => true);
+    expect(moves.condition("y", "Ready").reason === "RecoveryBlocked").toBe(isBlocked);
+  },
+);
