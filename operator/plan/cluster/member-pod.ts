@@ -87,6 +87,11 @@ export function volumeMemberId({ process }: Pick<Pod, "process">): HexId | undef
   return process.memberId;
 }
 
+/** Returns the cluster ID that the pod's member reports, unless an in-place restore has replaced that member's data. */
+export function clusterIdOf(pod: Pod | undefined): HexId | undefined {
+  return pod && !pod.isForFormerData && "clusterId" in pod.process ? pod.process.clusterId : undefined;
+}
+
 /** Returns the faults that the pod's process reports now. The report is empty if the pod has no member or is silent. */
 export function faultsOf(pod: Pod | undefined): FaultReport {
   const process = pod?.process;

@@ -2,7 +2,7 @@ import { claimName } from "../../../types/names.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, unhealthyPodMessage, podAt } from "../member-pod.ts";
+import { claimAt, clusterIdOf, unhealthyPodMessage, podAt } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { hasQuorum } from "../quorum.ts";
@@ -75,10 +75,6 @@ function adoptClaim(observation: Observation): Decision | undefined {
 function hasResumed(pod: Pod | undefined): boolean {
   if (!pod || pod.isForFormerData === true || pod.process.kind === "Unreachable") return false;
   return pod.process.kind !== "Waiting" || pod.process.volume !== "Foreign";
-}
-
-function clusterIdOf(pod: Pod | undefined): string | undefined {
-  return pod && !pod.isForFormerData && "clusterId" in pod.process ? pod.process.clusterId : undefined;
 }
 
 function adoptVolume(observation: Observation): Decision | undefined {

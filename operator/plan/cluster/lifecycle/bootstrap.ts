@@ -1,7 +1,7 @@
 import { RETRY_MS, act, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { restoreSeedVolume } from "./restore-seed-volume.ts";
-import { unhealthyPodMessage, podAt, seedOrdinal } from "../member-pod.ts";
+import { clusterIdOf, unhealthyPodMessage, podAt, seedOrdinal } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { prepareSeed, reportFailingSeed } from "../partner/promote-volume.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
@@ -21,10 +21,11 @@ export function bootstrap(observation: Observation): Decision | undefined {
   const { recorded, pods, cluster, statefulSet } = observation;
   if (recorded.clusterId !== undefined) return undefined;
   const bootstrapping = bootstrapOperation(observation);
-  for (const { process, name, isForFormerData } of pods) {
-    if (isForFormerData === true || !("clusterId" in process)) continue;
-    const message = `${name} is running with cluster ID ${process.clusterId}`;
-    return act({ kind: "LatchCluster", clusterId: process.clusterId }, "Bootstrapping", message, bootstrapping);
+  for (const pod of pods) {
+    const clusterId = clusterIdOf(pod);
+    if (clusterId === undefined) continue;
+    const message = `${pod.name} is running with cluster ID ${clusterId}`;
+    return act({ kind: "LatchCluster", clusterId }, "Bootstrapping", message, bootstrapping);
   }
   const size = Math.max(cluster.desired, recorded.seed ? 1 : 0);
   const replicas = statefulSet?.replicas ?? 0;
