@@ -8,15 +8,19 @@ let moves;
 beforeEach(async () => {
   course = await DisasterCourse.start(3);
   ({ moves } = course);
-  await course.play("deleteSite", ["x"]);
+  await play("deleteSite", ["x"]);
 });
 afterEach(() => course.simulation.stop());
+
+async function play(move, ...rest) {
+  expect(await course.play(move, ...rest), `${move} is possible`).toBe(true);
+}
 
 const owners = () => moves.claims("x").map(({ metadata }) => metadata.labels[LABELS.clusterUid]);
 
 async function adoptUntil(isDone) {
-  await course.play("applyManifest", ["x"]);
-  await course.play("adopt", ["x"], undefined, isDone);
+  await play("applyManifest", ["x"]);
+  await play("adopt", ["x"], undefined, isDone);
 }
 
 async function withdraw() {
@@ -46,10 +50,10 @@ test("an adoption that is withdrawn before the cluster ID is recorded waits, and
 });
 
 test("a site that serves in the middle of an adoption reports two primaries when the link returns", async () => {
-  await course.play("toggleLink");
-  await course.play("followAdvice", ["y"]);
+  await play("toggleLink");
+  await play("followAdvice", ["y"]);
   await adoptUntil(() => moves.primaryOf("x"));
-  await course.play("toggleLink");
+  await play("toggleLink");
   const reasons = ["x", "y"].map((name) => moves.condition(name, "StandbyInSync").reason);
   expect(reasons).toEqual(["TwoPrimaries", "TwoPrimaries"]);
 });

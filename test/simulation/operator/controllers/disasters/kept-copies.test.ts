@@ -126,11 +126,15 @@ test("a failover through a store does not restore over a volume that it cannot b
   expect([voters().length, copiesOf(write)]).toEqual([2, expect.toSatisfy((copies) => copies >= 1)]);
 });
 
-test("a failover whose pod cannot run advises another member, and that advice ends the outage", async () => {
+async function crashPromotedPod() {
   await start(2);
   await play(["loseSite", "x"]);
   await course.play("followAdvice", ["y"], undefined, () => course.simulation.members.calls.includes("promote"));
   await play(["stopPod", "y", 0]);
+}
+
+test("a failover whose pod cannot run advises another member, and that advice ends the outage", async () => {
+  await crashPromotedPod();
   expect(moves.condition("y", "Ready").message).toMatch(
     /y-0 cannot be promoted.*CrashLoopBackOff.*name another member/,
   );
@@ -148,10 +152,7 @@ test.each([
 ])(
   "a failover whose container %s is blocked only if the kubelet does not restart it at once",
   async (_, container, isBlocked) => {
-    await start(2);
-    await play(["loseSite", "x"]);
-    await course.play("followAdvice", ["y"], undefined, () => course.simulation.members.calls.includes("promote"));
-    await play(["stopPod", "y", 0]);
+    await crashPromotedPod();
     const { objects } = course.simulation;
     const containerStatuses = [{ name: "member", ...container }];
     objects.setStatus("pods", "y-0", { ...objects.get("pods", "y-0").status, containerStatuses });
