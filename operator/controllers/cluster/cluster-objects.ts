@@ -9,6 +9,7 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import {
   FINALIZERS,
   LABELS,
+  MEMBER_CONTAINER,
   MEMBER_COMPONENT,
   ordinalOfClaim,
   ordinalOfPod,
@@ -121,9 +122,8 @@ export function observedPod(
 function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCrashed" | "isFirstCrash"> {
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   const hasCrashed = status?.containerStatuses?.some(({ lastState }) => (lastState?.terminated?.exitCode ?? 0) !== 0);
-  const isFirstCrash = status?.containerStatuses?.some(({ state, restartCount }) => {
-    return state?.terminated ? restartCount === 0 : state?.running !== undefined && restartCount === 1;
-  });
+  const { state, restartCount } = status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER) ?? {};
+  const isFirstCrash = state?.terminated ? restartCount === 0 : state?.running !== undefined && restartCount === 1;
   return {
     ...(scheduled?.status === "False" && { isUnscheduled: true }),
     ...(hasCrashed && { hasCrashed }),

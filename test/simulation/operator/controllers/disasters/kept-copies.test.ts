@@ -143,6 +143,7 @@ test("a failover whose pod cannot run advises another member, and that advice en
 });
 
 const EXITED = { terminated: { exitCode: 1, reason: "Error" } };
+const RESTARTED_SIDECAR = { name: "proxy", restartCount: 1, state: { running: {} } };
 test.each([
   ["has just exited for the first time", { restartCount: 0, state: EXITED }, false],
   ["is starting after its first crash", { restartCount: 1, state: { running: {} }, lastState: EXITED }, false],
@@ -154,7 +155,7 @@ test.each([
   async (_, container, isBlocked) => {
     await crashPromotedPod();
     const { objects } = course.simulation;
-    const containerStatuses = [{ name: "member", ...container }];
+    const containerStatuses = [RESTARTED_SIDECAR, { name: "member", ...container }];
     objects.setStatus("pods", "y-0", { ...objects.get("pods", "y-0").status, containerStatuses });
     await course.simulation.runUntil("the status is up to date", () => true);
     expect(moves.condition("y", "Ready").reason === "RecoveryBlocked").toBe(isBlocked);
