@@ -147,7 +147,7 @@ function openedByEtcdMessage(folder: DataFolder): string {
     `data directory ${folder.root} is Kvorum's, but etcd has written to it: ${database} is etcd's ` +
     "database, and the WAL may hold writes that etcd applied to an empty store. If other members are " +
     'healthy, remove this member and add it again with an empty data directory. Otherwise "etcdutl snapshot ' +
-    `restore ${folder.root} --data-dir NEW" creates a new cluster from Kvorum's store, without etcd's ` +
+    `restore ${folder.root} --skip-hash-check --data-dir NEW" creates a new cluster from Kvorum's store, without etcd's ` +
     `writes. If etcd never served from this data directory, move ${database} away and start again`
   );
 }

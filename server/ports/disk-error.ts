@@ -46,7 +46,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
 /** Recovery advice for a cluster that has no other member, and whose WAL is lost or damaged. */
 export const SINGLE_MEMBER_ADVICE =
   "For a single-member cluster, restore from a snapshot or from the member's store (\"etcdutl snapshot " +
-  'restore DATA-DIR --data-dir NEW"), which lacks the last writes unless the member was stopped cleanly';
+  'restore DATA-DIR --skip-hash-check --data-dir NEW"), which lacks the last writes unless the member was stopped cleanly';
 
 const REPLACE_ADVICE =
   "restore an intact copy of the data directory, or remove the member and add it again with empty directories";

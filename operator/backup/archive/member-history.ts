@@ -53,7 +53,7 @@ export async function openMemberHistory(
     const { owner, logTrouble, close } = await openMemberVolume(root, scratch, { ...dependencies, openMemberStore });
     const { store, applied } = must(copy, "a volume with data has a store");
     const { term, revision } = await readPosition(store);
-    if (logTrouble !== undefined) dependencies.log(`the WAL cannot be read to its end: ${logTrouble}`);
+    if (logTrouble !== undefined) dependencies.log(`the WAL is not used: ${logTrouble}`);
     return {
       clusterId: owner && hexId(owner.clusterId),
       applied,

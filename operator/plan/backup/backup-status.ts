@@ -104,7 +104,7 @@ export function failedStatus(
 /** Builds the status of a stored backup. The Job has read the snapshot back before reporting success. */
 export function storedStatus(backup: EtcdBackup, result: StoredBackup, nowMs: number): EtcdBackupStatus {
   const { revision, sizeBytes, uri, logTrouble, note, sourceRevision } = result;
-  const warning = logTrouble === undefined ? "" : `. The member's last writes may be missing: ${logTrouble}`;
+  const warning = logTrouble === undefined ? "" : `. The member's last writes may be missing or wrong: ${logTrouble}`;
   const stored = `revision ${String(revision)} (${String(sizeBytes)} bytes) is stored as ${uri}`;
   const updates: readonly Update[] = [
     { type: "Complete", status: "True", reason: "BackupCompleted", message: stored },

@@ -64,7 +64,10 @@ export function addRestoreCommand(snapshot: Command): void {
       "etcd-cluster",
     )
     .option("--initial-advertise-peer-urls <urls>", "this member's peer URLs", "http://localhost:2380")
-    .option("--skip-hash-check", "accept a file whose trailing hash is missing or wrong")
+    .option(
+      "--skip-hash-check",
+      "accept a file whose trailing hash is missing or wrong, or a data directory that is incomplete or has diverged",
+    )
     .option("--salvage", "restore what can be read of a damaged data directory, and list what is dropped")
     .option("--keep-identity", "with --salvage, keep the IDs, name and peer URLs of a cluster's only member")
     .option(
@@ -89,10 +92,12 @@ that member's --name and --initial-advertise-peer-urls. Then start each member w
 The data directory is created atomically. If the restore fails, it leaves no files behind.
 
 To make a new cluster from a stopped member, also a learner or a member of a standby, pass its data directory instead of
-a file. The result includes the entries of its write-ahead log. If that log is lost, only the store is restored.
+a file. The result includes the entries of its write-ahead log. If that log is lost or damaged, or the
+member has diverged from its cluster, the command needs --skip-hash-check.
 
 If a member's store is damaged and no other copy exists, pass its data directory with --salvage. The command leaves that
-directory unchanged, and prints each key and revision that it drops. It implies --bump-revision 1000000000 --mark-compacted.
+directory unchanged, and prints each key and revision that it drops. It implies --mark-compacted, and
+--bump-revision is 1000000000 by default.
 
 If clients were watching the old cluster, add --bump-revision 1000000000 --mark-compacted. The revision then exceeds any
 that the old cluster reached, and the old watches fail with "compacted", so that their clients read the data again.`,
@@ -105,9 +110,7 @@ that the old cluster reached, and the old watches fail with "compacted", so that
 /** A salvage always bumps the revision, because clients that cache a dropped key must read the data again. */
 const SALVAGE_BUMP = 1_000_000_000;
 
-const STORE_ONLY_WARNING =
-  "the write-ahead log was not restored to its end: unless the member was stopped cleanly, its last acknowledged " +
-  "writes are missing. If an intact log exists, put it back where the member had it, and restore again";
+const FLAW_WARNING = "--skip-hash-check has accepted a source that may lack acknowledged writes, or hold wrong data";
 
 const KEPT_VERSION_NOTE =
   "the member will run in mode 3.6, so that etcd 3.6 can take over; to upgrade, start it with --compatibility=3.7";
@@ -115,7 +118,7 @@ const KEPT_VERSION_NOTE =
 async function restore(file: string, flags: RestoreFlags, waitMs: number): Promise<void> {
   const bumpRevision = parseCount(flags.bumpRevision, "bump-revision");
   parseCount(flags.initialMemoryMapSize, "initial-memory-map-size");
-  if (bumpRevision > 0 !== (flags.markCompacted ?? false)) {
+  if (flags.salvage !== true && bumpRevision > 0 !== (flags.markCompacted ?? false)) {
     throw new CommandError("--mark-compacted required if --revision-bump > 0", ExitCode.badArguments);
   }
   const valueFiles = VALUE_FILES_MODES.find((mode) => mode === flags.valueFiles);
@@ -135,20 +138,28 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   toolLog("info", "restoring snapshot", logFields);
   const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasSeparateWalFolder };
   const target = { ...storage, cluster, bumpRevision, valueFiles, keepsVersion: true };
+  const acceptsFlaws = flags.skipHashCheck ?? false;
+  let flaw: string | undefined;
   if (flags.salvage === true) {
     if (!(await isFolder(file)))
       throw new CommandError(`--salvage needs a data directory, and ${file} is not one`, ExitCode.badArguments);
-    await salvageDataDir(file, { ...target, bumpRevision: bumpRevision || SALVAGE_BUMP }, keepsIdentity);
+    flaw = await salvageDataDir(
+      file,
+      { ...target, bumpRevision: bumpRevision || SALVAGE_BUMP },
+      { keepsIdentity, acceptsFlaws },
+    );
   } else if (await isFolder(file)) {
     const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
-    const failure = await withStoppedMember(file, { waitMs, advice }, (member) => restoreStoppedMember(target, member));
-    if (failure !== undefined) toolLog("warn", STORE_ONLY_WARNING, { path: file, error: failure });
+    flaw = await withStoppedMember(file, { waitMs, advice }, (member) =>
+      restoreStoppedMember(target, { ...member, acceptsFlaws }),
+    );
   } else {
     // etcd seeks to the trailing hash before it checks anything else. Report the same error for a file that is too
     // short.
     if ((await fileSize(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
-    await restoreSnapshot({ ...target, file, skipHashCheck: flags.skipHashCheck ?? false, hashPrefix: hashInThread });
+    await restoreSnapshot({ ...target, file, skipHashCheck: acceptsFlaws, hashPrefix: hashInThread });
   }
+  if (flaw !== undefined) toolLog("warn", FLAW_WARNING, { path: file, error: flaw });
   if (!keepsIdentity) logMembers(cluster);
   if ((await readKeptCompatibility(nodeDisk, folder)) !== undefined) toolLog("info", KEPT_VERSION_NOTE, {});
   toolLog("info", "restored snapshot", logFields);

@@ -38,8 +38,17 @@ const REASONS = {
   unapplied: "a lost write may have created it",
 } as const satisfies Record<Exclude<Dropped["kind"], "unknown">, string>;
 
-/** Runs `etcdutl snapshot restore DATA-DIR --salvage`, and prints a line for everything that it drops. */
-export async function salvageDataDir(dataDir: string, requested: RestoreTarget, keepsIdentity: boolean): Promise<void> {
+type SalvageChoices = Pick<SalvageOptions, "keepsIdentity" | "acceptsFlaws">;
+
+/**
+ * Runs `etcdutl snapshot restore DATA-DIR --salvage`, and prints a line for everything that it drops. Returns the
+ * flaw that it has accepted, if any.
+ */
+export async function salvageDataDir(
+  dataDir: string,
+  requested: RestoreTarget,
+  choices: SalvageChoices,
+): Promise<string | undefined> {
   const folder = dataFolder(dataDir, undefined);
   const format = await readFormat(nodeDisk, folder).catch((error: unknown) => {
     // The rows themselves show whether they point to value files, so only a newer format matters.
@@ -58,7 +67,7 @@ export async function salvageDataDir(dataDir: string, requested: RestoreTarget, 
   try {
     await nodeDisk.remove(scratch);
     await nodeDisk.makeFolder(scratch);
-    report = await salvageStore({ folder, storeFolder, keepsIdentity }, scratch, target);
+    report = await salvageStore({ folder, storeFolder, ...choices }, scratch, target);
   } catch (error) {
     await nodeDisk.remove(created);
     throw error;
@@ -69,10 +78,11 @@ export async function salvageDataDir(dataDir: string, requested: RestoreTarget, 
   for (const { file, reason } of report.corrected) toolLog("warn", "corrected a flipped bit", { file, reason });
   for (const dropped of report.dropped) process.stdout.write(`${droppedLine(dropped)}\n`);
   toolLog("info", "salvaged the data directory", { path: dataDir, dropped: report.dropped.length });
+  return report.flaw;
 }
 
 async function salvageStore(
-  options: Pick<SalvageOptions, "folder" | "storeFolder" | "keepsIdentity">,
+  options: Pick<SalvageOptions, "folder" | "storeFolder"> & SalvageChoices,
   scratch: string,
   target: RestoreTarget,
 ): Promise<SalvageReport> {

@@ -4,6 +4,7 @@ import { rowKey } from "../../backend/revision.ts";
 import type { Store } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
+import type { NodeId } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import type { Disk } from "../../ports/disk.ts";
@@ -16,6 +17,7 @@ import { DataFolderError, type DataFolder } from "../data-folder.ts";
 import { checkLogPositions } from "../safeguards/data-verdict.ts";
 import { inspectData } from "../safeguards/inspect-data.ts";
 import { loadStore } from "../store/load-store.ts";
+import { divergenceOf } from "./source-flaw.ts";
 
 const FLUSH_BYTES = 256 * 1024;
 
@@ -33,12 +35,17 @@ export const MACHINE_OPTIONS = {
 export interface StoppedLog {
   readonly disk: Disk;
   readonly folder: DataFolder;
+  /** The member's ID, if its store has a readable marker file. */
+  readonly selfId: NodeId | undefined;
 }
 
 export interface AppliedLog {
   /** The state of the store after the last entry that was applied. */
   readonly machine: StateMachine;
-  /** Why the WAL was not applied to its end. The WAL may hold the very entry that crashed the member. */
+  /**
+   * Why the store may now differ from what the cluster acknowledged: the member has diverged, or its WAL was not applied
+   * to its end. The WAL may hold the very entry that crashed the member.
+   */
   readonly failure: Error | undefined;
 }
 
@@ -49,6 +56,13 @@ export interface AppliedLog {
  */
 export async function applyRemainingLog(source: StoppedLog, store: Store): Promise<AppliedLog> {
   const machine = new StateMachine(MACHINE_OPTIONS);
+  const failure = await applyEntries(source, store, machine);
+  const divergence = divergenceOf(machine, source.selfId);
+  if (divergence === undefined) return { machine, failure };
+  return { machine, failure: failure ? explain(`${divergence}, and `, failure) : new ExplainedError(divergence) };
+}
+
+async function applyEntries(source: StoppedLog, store: Store, machine: StateMachine): Promise<Error | undefined> {
   const state = await loadStore(store, machine);
   const flush = async (): Promise<void> => {
     const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
@@ -56,15 +70,15 @@ export async function applyRemainingLog(source: StoppedLog, store: Store): Promi
     machine.buffer.onFlushed();
   };
   const entries = await entriesAfter(source, state).catch((cause: unknown) => explain("", cause));
-  if (entries instanceof Error) return { machine, failure: entries };
+  if (entries instanceof Error) return entries;
   for (const entry of entries) {
     const failure = await applyEntry(store, machine, entry).catch((cause: unknown) =>
       explain(`entry ${String(entry.index)} cannot be applied: `, cause),
     );
     if (failure !== undefined || entry === entries.at(-1) || machine.buffer.bytes >= FLUSH_BYTES) await flush();
-    if (failure !== undefined) return { machine, failure };
+    if (failure !== undefined) return failure;
   }
-  return { machine, failure: undefined };
+  return undefined;
 }
 
 function explain(prefix: string, cause: unknown): Error {

@@ -8,7 +8,6 @@ import { ExplainedError } from "../../base/explained-error.ts";
 import { hexId, type Revision } from "../../base/ids.ts";
 import { IndexPageWriter } from "../../mvcc/index-page.ts";
 import { keyVersion } from "../../mvcc/key-version.ts";
-import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import type { BootstrapState, MemberIdentity } from "../bootstrap/bootstrap.ts";
 import { checkDataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
 import { isSameMember } from "../permits/permitted-member.ts";
@@ -96,13 +95,8 @@ async function applyWholeLog(
   { disk }: RestoreTarget,
   store: Store,
 ): Promise<StateMachine> {
-  const { machine, failure } = await applyRemainingLog({ disk, folder }, store);
+  const { machine, failure } = await applyRemainingLog({ disk, folder, selfId: member.selfId }, store);
   if (failure) throw failure;
-  const { divergedAt } = machine.failedEntries;
-  if (divergedAt !== undefined)
-    throw new ExplainedError(`the member applied entry ${String(divergedAt)}, which the other members failed to apply`);
-  if (machine.alarms.isRaisedBy(member.selfId, AlarmType.CORRUPT))
-    throw new ExplainedError("the member has the CORRUPT alarm, so its data differs from the other members'");
   if (machine.consistentIndex === 0) throw new ExplainedError("the member has not received the cluster's data");
   return machine;
 }

@@ -29,8 +29,8 @@ export interface StoppedMemberData {
    */
   readonly owner: { readonly selfId: NodeId; readonly clusterId: ClusterId } | undefined;
   /**
-   * The error that prevented part or all of the WAL from being applied, if any. The most recent writes may then be
-   * missing. The name matches the field in the status of an EtcdBackup.
+   * Why the most recent writes may be missing or wrong: the WAL was not applied to its end, or the member has
+   * diverged. The name matches the field in the status of an EtcdBackup.
    */
   readonly logTrouble: string | undefined;
   /** Yields the data as a bbolt database. Each chunk is valid only until the next one is requested. */
@@ -54,7 +54,7 @@ export async function readStoppedMember(options: StoppedMemberOptions): Promise<
   await copyFiles(options, path, scratch);
   const store = await options.openStore(scratch);
   try {
-    const { failure } = await applyRemainingLog(options, store);
+    const { failure } = await applyRemainingLog({ disk, folder, selfId: owner?.selfId }, store);
     const logTrouble = failure?.message;
     return { owner, logTrouble, database: () => streamDatabase(store), close: () => store.close() };
   } catch (error) {

@@ -11,6 +11,7 @@ import { hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
 import { readStoreIdentity, separateWalFolder } from "../safeguards/identity-marker.ts";
 import { applyRemainingLog } from "./apply-remaining-log.ts";
 import { restoreRows, type RestoreTarget } from "./restore-snapshot.ts";
+import { flawedSourceError } from "./source-flaw.ts";
 
 /** The number of bytes to read from a store at a time. */
 const READ_BYTES = 1024 * 1024;
@@ -18,24 +19,32 @@ const READ_BYTES = 1024 * 1024;
 /** The last operation on each row that the WAL's entries change. */
 type Changes = Map<ByteString, StoreOperation>;
 
+export interface RestoredMember {
+  readonly folder: DataFolder;
+  readonly store: Store;
+  /** Whether to restore a member that has diverged, or whose WAL cannot be applied to its end. */
+  readonly acceptsFlaws: boolean;
+}
+
 /**
  * Restores from a stopped member's store and WAL, and writes to neither. It needs no hash check, because reading them
- * verifies their checksums. Returns the reason if the WAL was not applied to its end.
+ * verifies their checksums. Returns the flaw that it has accepted, if any.
  */
 export async function restoreStoppedMember(
   target: RestoreTarget,
-  { folder, store }: { readonly folder: DataFolder; readonly store: Store },
+  { folder, store, acceptsFlaws }: RestoredMember,
 ): Promise<string | undefined> {
   const changes: Changes = new Map();
-  const failure = await applyLog(target, folder, withChanges(store, changes));
+  const flaw = await applyLog(target, folder, withChanges(store, changes));
+  if (flaw !== undefined && !acceptsFlaws) throw flawedSourceError(flaw);
   await restoreRows(target, changedRows(store, changes), folder.root);
-  return failure;
+  return flaw;
 }
 
 async function applyLog({ disk }: RestoreTarget, folder: DataFolder, store: Store): Promise<string | undefined> {
   if (await hasEtcdDatabase(disk, folder)) return "etcd has written to it";
   const identity = await readStoreIdentity(disk, must(await newestStoreFolder(disk, folder))).catch(() => undefined);
-  const source = { disk, folder: dataFolder(folder.root, separateWalFolder(identity)) };
+  const source = { disk, folder: dataFolder(folder.root, separateWalFolder(identity)), selfId: identity?.selfId };
   return (await applyRemainingLog(source, store)).failure?.message;
 }
 

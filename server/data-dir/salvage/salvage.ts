@@ -12,6 +12,7 @@ import { WalError } from "../../wal/wal-error.ts";
 import { initialState, type BootstrapState } from "../bootstrap/bootstrap.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { RestoreError, restoreRows, type RestoreTarget } from "../restore/restore-snapshot.ts";
+import { divergenceOf, flawedSourceError } from "../restore/source-flaw.ts";
 import { EMPTY_ORIGIN } from "../safeguards/data-origin.ts";
 import {
   readLogIdentity,
@@ -36,12 +37,16 @@ export interface SalvageOptions {
   readonly openScratch: () => Promise<RowStore>;
   /** Whether the result is the same member of the same cluster, and not a member of the target's new cluster. */
   readonly keepsIdentity: boolean;
+  /** Whether to salvage a member that has diverged. */
+  readonly acceptsFlaws: boolean;
 }
 
 /** The differences between a salvaged data directory and its source. */
 export interface SalvageReport {
   readonly dropped: readonly Dropped[];
   readonly corrected: readonly Damage[];
+  /** The divergence that was accepted, if any. */
+  readonly flaw: string | undefined;
 }
 
 /** A copy of the readable rows, and the entries that must be applied to it. */
@@ -57,12 +62,15 @@ interface Basis {
  * no history. `target.bumpRevision` is added to the highest revision that the source may have reached.
  */
 export async function salvage(options: SalvageOptions, target: RestoreTarget): Promise<SalvageReport> {
-  const { source } = options;
-  const { copy, corrected, survivors, entries } = await chooseBasis(options);
+  const { disk, storeFolder, source } = options;
+  const owner = await readStoreIdentity(disk, storeFolder).catch(() => undefined);
+  const { copy, corrected, survivors, entries } = await chooseBasis(options, owner);
   const lostCurrent = lostCurrentRecords(survivors);
   const unapplied = await replayEntries({ source, copy, survivors, lostKeys: lostCurrent }, entries);
   const selection = selectKeys(survivors, lostCurrent, unapplied);
   const { lostSpans, machine } = survivors;
+  const flaw = divergenceOf(machine, owner?.selfId);
+  if (flaw !== undefined && !options.acceptsFlaws) throw flawedSourceError(flaw);
   const highest = lostSpans.reduce((newest, { to }) => Math.max(newest, to), machine.mvcc.currentRevision);
   const skippedEntries = (entries.at(-1)?.index ?? machine.consistentIndex) - machine.consistentIndex;
   const bumpRevision = target.bumpRevision + highest + skippedEntries - selection.lastKeptRevision;
@@ -72,16 +80,15 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
     keptRows(source, copy, survivors, selection),
     options.folder.root,
   );
-  return { dropped: selection.dropped, corrected };
+  return { dropped: selection.dropped, corrected, flaw };
 }
 
 /**
  * Starts from the store. If its damage has an unknown extent and the WAL still begins with the cluster's first entry,
  * starts from an empty store instead, which loses nothing.
  */
-async function chooseBasis(options: SalvageOptions): Promise<Basis> {
+async function chooseBasis(options: SalvageOptions, identity: StoreIdentity | undefined): Promise<Basis> {
   const { disk, storeFolder, source, openScratch } = options;
-  const identity = await readStoreIdentity(disk, storeFolder).catch(() => undefined);
   const wal = await findWal(options, identity);
   const load = async (copy: RowStore, { lost, corrected }: CopiedRows): Promise<Basis> => {
     const survivors = await loadSurvivors(source, copy, lost);
@@ -138,8 +145,8 @@ function toSalvageError(error: unknown): SalvageError {
   if (!(error instanceof WalError)) throw error;
   return new SalvageError(
     `any key may have a newer value in the part of the WAL that cannot be read (${error.message})`,
-    "Restore a snapshot. If the store is intact, you can also omit --salvage, which restores the store's last state " +
-      "without the later writes",
+    "Restore a snapshot. If the store is intact, --skip-hash-check instead of --salvage restores the store's last " +
+      "state without the later writes",
   );
 }
 

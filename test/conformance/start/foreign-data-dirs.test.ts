@@ -53,9 +53,9 @@ test("Kvorum rejects a data directory from an older Kvorum release after etcd ha
   const result = runUntilExit(dataDir, ...ANY_PORTS);
   expect(result.status).toBe(1);
   expect(result.last).toContain("etcd has written to it");
-  expect(result.last).toContain(`etcdutl snapshot restore ${dataDir} --data-dir NEW`);
+  expect(result.last).toContain(`etcdutl snapshot restore ${dataDir} --skip-hash-check --data-dir NEW`);
   expect(folderContents(dataDir)).toBe(before);
-  expect((await startKvorum(restoreToNewDir(dataDir))).etcdctl(...GET_KEY_ARGS)).toBe("ours\n");
+  expect((await startKvorum(restoreToNewDir(dataDir, "--skip-hash-check"))).etcdctl(...GET_KEY_ARGS)).toBe("ours\n");
 });
 
 test("with the conversion off, Kvorum creates nothing in etcd's data directory, and the suggested command migrates the data of a stopped etcd", async () => {

@@ -56,14 +56,14 @@ test.for(Array.from({ length: RUNS }, (_, run) => run))(
       return void (await annotate(`${context}: served`));
     }
     const report = await damageReport(member);
-    const advice = /"etcdutl snapshot restore DATA-DIR (--salvage )?--data-dir NEW"/.exec(report);
+    const advice = /"etcdutl snapshot restore DATA-DIR (--salvage|--skip-hash-check) --data-dir NEW"/.exec(report);
     expect(advice, `${context}: ${report}`).not.toBeNull();
-    const flags = advice?.[1] === undefined ? [] : ["--salvage"];
-    const { isRestored, dropped, stderr } = await member.restore(...flags);
-    await annotate(`${context}: restore ${flags.join("")} ${isRestored ? `drops ${dropped.length}` : stderr}`);
+    const flag = must(advice?.[1]);
+    const { isRestored, dropped, stderr } = await member.restore(flag);
+    await annotate(`${context}: restore ${flag} ${isRestored ? `drops ${dropped.length}` : stderr}`);
     if (!isRestored) return expect(stderr, context).toContain("nothing can be salvaged");
     const restored = await (await member.start()).readAll();
-    if (flags.length === 0) return expect(allowed, context).toContainEqual(restored);
+    if (flag !== "--salvage") return expect(allowed, context).toContainEqual(restored);
     const current = must(original.states.at(-1));
     expect(current, context).toMatchObject(restored);
     const listed = dropped.filter((line) => !line.includes("an old value"));

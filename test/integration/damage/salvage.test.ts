@@ -242,9 +242,19 @@ test.concurrent("a salvage refuses a WAL that may hide newer values, and names a
   await (await member.start(NO_FLUSH)).put({ k: "newer value", other: "1" });
   await member.server.kill();
   flipBit(member.server.dataDir, ".wal", "newer value");
-  expect((await member.restore("--salvage")).stderr).toMatch(/nothing can be salvaged: .* omit --salvage/);
-  await member.restore();
+  expect((await member.restore("--salvage")).stderr).toMatch(/nothing can be salvaged: .* --skip-hash-check/);
+  expect((await member.restore()).isRestored).toBe(false);
+  await member.restore("--skip-hash-check");
   expect(await (await member.start()).readAll()).toEqual({ k: "old" });
+});
+
+test.concurrent("a salvage with its own bump needs no --mark-compacted", async (context) => {
+  const member = await memberWith(context, { k: "v" });
+  const { isRestored, stderr } = await member.restore("--salvage", "--bump-revision=500");
+  expect(isRestored, stderr).toBe(true);
+  await member.start();
+  expect(await member.call("maintenance/status", {})).toMatchObject({ header: { revision: "502" } });
+  await expect(member.call("kv/range", { key: base64("k"), revision: 2 })).rejects.toThrow("has been compacted");
 });
 
 test.concurrent("a damaged lock does not keep a member from starting", async (context) => {

@@ -107,8 +107,13 @@ test("a single-member cluster that has lost its WAL can be restored from its sto
   const [data, restored] = [join(folder, "data"), join(folder, "restored")];
   await put(data, "--snapshot-count=10", "key");
   rmSync(join(data, "member/wal"), { recursive: true });
-  expect(runUntilExit(data, ...ANY_PORTS).last).toMatch(/has lost its WAL.*snapshot restore DATA-DIR/);
-  const { status, stderr } = kvorumTool("etcdutl", "snapshot", "restore", data, "--data-dir", restored);
+  expect(runUntilExit(data, ...ANY_PORTS).last).toMatch(/has lost its WAL.*restore DATA-DIR --skip-hash-check/);
+  const restore = ["snapshot", "restore", data, "--data-dir", restored];
+  expect(kvorumTool("etcdutl", ...restore)).toMatchObject({
+    status: 1,
+    stderr: expect.stringContaining("lost its WAL"),
+  });
+  const { status, stderr } = kvorumTool("etcdutl", ...restore, "--skip-hash-check");
   expect(status, stderr).toBe(0);
   expect(await readKeys(restored)).toEqual(["key"]);
 });

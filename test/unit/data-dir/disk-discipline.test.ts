@@ -87,8 +87,7 @@ async function promote(host) {
 }
 
 async function restore(host) {
-  const failure = await restoreStoppedMember(restoreTarget(host), { ...member, store: await storeWith(member.rows) });
-  if (failure !== undefined) host.warnings.push(failure);
+  await restoreStoppedMember(restoreTarget(host), { ...member, store: await storeWith(member.rows) });
 }
 
 const setDivergence = (isFound) => (host) => {

@@ -1,10 +1,14 @@
 import { expect, test } from "vitest";
-import { bucketRange } from "../../../../server/backend/buckets.ts";
+import { bucketKey, bucketRange, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../../../server/backend/buckets.ts";
+import { uint64Bytes } from "../../../../server/backend/uint64.ts";
 import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
 import { readStoppedMember } from "../../../../server/data-dir/restore/read-stopped-member.ts";
 import { restoreStoppedMember } from "../../../../server/data-dir/restore/restore-stopped-member.ts";
 import { etcdDatabasePath } from "../../../../server/data-dir/safeguards/etcd-guard.ts";
+import { salvage } from "../../../../server/data-dir/salvage/salvage.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../../support/storage/test-machine.ts";
+import { damagedMember } from "../salvage/damaged-member.ts";
 import {
   grant,
   hasValue,
@@ -22,9 +26,9 @@ import {
 } from "../stopped-member.ts";
 import { watchOrder } from "../watch-order.ts";
 
-async function restore({ disk, folder, rows }) {
+async function restore({ disk, folder, rows }, acceptsFlaws = false) {
   const [target, store] = [restoreTarget(disk), await storeWith(rows)];
-  const failure = await restoreStoppedMember(target, { folder, store });
+  const failure = await restoreStoppedMember(target, { folder, store, acceptsFlaws });
   expect(rowTexts(await rowsOf(store, { from: Uint8Array.of(0) })), "the source").toEqual(rowTexts(rows));
   expect(store.openScans).toBe(0);
   const machine = await target.load();
@@ -50,14 +54,43 @@ test("a restore applies the whole WAL to an empty store, and a comparison sees a
   expect(machine.resolve(machine.apply({ authRoleList: {} }).response).roles).toEqual(["r"]);
 });
 
-test.each([
-  ["etcd has written to it", ({ folder }) => etcdDatabasePath(folder)],
-  ["kvorum.json cannot be used", ({ storeFolder }) => `${storeFolder}/kvorum.json`],
-])("a restore takes only the store, and gives the reason, if %s", async (reason, fileOf) => {
-  const member = await stoppedMember([put("a", "stored")], [put("a", "logged")]);
+const corrupt = (memberID) => ({ alarm: { action: AlarmAction.ACTIVATE, memberID, alarm: AlarmType.CORRUPT } });
+const DIVERGED_ROW = [bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.divergedAt), uint64Bytes(2)];
+const overwrite = (fileOf) => async (member) => {
   await member.disk.remove(fileOf(member));
   await writeDurableFile(member.disk, fileOf(member), "something else");
-  expect(await restore(member)).toMatchObject({ failure: expect.stringContaining(reason), values: { a: "stored" } });
+};
+
+test.each([
+  ["etcd has written to it", [], overwrite(({ folder }) => etcdDatabasePath(folder)), "stored"],
+  ["kvorum.json cannot be used", [], overwrite(({ storeFolder }) => `${storeFolder}/kvorum.json`), "stored"],
+  ["has lost its WAL", [], ({ disk }) => disk.remove("/wal"), "stored"],
+  ["which the other members failed to apply", [], ({ rows }) => rows.push(DIVERGED_ROW), "logged"],
+  ["has the CORRUPT alarm", [corrupt(MEMBER.selfId)], () => {}, "logged"],
+])("a restore refuses a source, unless its flaws are accepted: %s", async (reason, logged, spoil, a) => {
+  const member = await stoppedMember([put("a", "stored")], [put("a", "logged"), ...logged], { walFolder: "/wal" });
+  await spoil(member);
+  member.rows.sort(([left], [right]) => Buffer.compare(left, right));
+  await expect(restore(member)).rejects.toThrow(new RegExp(`${reason}.*--skip-hash-check`));
+  expect(await member.disk.exists("/new")).toBe(false);
+  expect(await restore(member, true)).toMatchObject({ failure: expect.stringContaining(reason), values: { a } });
+});
+
+test("a restore accepts a member whose peer has the CORRUPT alarm", async () => {
+  expect(await restore(await stoppedMember([put("a")], [corrupt(1n)]))).toMatchObject({ failure: undefined });
+});
+
+test("a salvage refuses a member with the CORRUPT alarm, unless its flaws are accepted", async () => {
+  const member = await damagedMember({ stored: [put("a")], logged: [corrupt(MEMBER.selfId)] });
+  await expect(salvage(member, restoreTarget())).rejects.toThrow(/has the CORRUPT alarm.*--skip-hash-check/);
+  const { flaw } = await salvage({ ...member, acceptsFlaws: true }, restoreTarget());
+  expect(flaw).toContain("has the CORRUPT alarm");
+});
+
+test("a backup of a stopped member with the CORRUPT alarm does not count as whole", async () => {
+  const { disk, folder, rows } = await stoppedMember([put("a")], [corrupt(MEMBER.selfId)]);
+  const options = { disk, folder, scratch: "/copy", beginCopy: async () => [], openStore: () => storeWith(rows) };
+  expect((await readStoppedMember(options)).logTrouble).toContain("has the CORRUPT alarm");
 });
 
 test("a backup of a stopped member needs no readable marker file, but then names no owner", async () => {

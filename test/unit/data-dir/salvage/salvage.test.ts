@@ -240,7 +240,7 @@ describe("the choice between the store and the WAL", () => {
     expect((await salvageMember({ ...member, disk })).values).toEqual(ALL_VALUES);
     const older = await damagedMember({ stored: [], bornAt: 4 });
     await expect(salvageMember({ ...member, disk: older.disk })).rejects.toThrow(
-      /any key may have a newer value .*the entries after 1 are lost.*omit --salvage/,
+      /any key may have a newer value .*the entries after 1 are lost.*--skip-hash-check/,
     );
   });
 
