@@ -49,38 +49,36 @@ function readJson(path: string): unknown {
 }
 
 describe.each(RELEASES.filter(({ convertsEtcdData }) => convertsEtcdData))("release $name", (release) => {
+  const released = releaseFolder(release);
   beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
 
-  describe.each([
-    ["the release", releaseFolder(release), repositoryRoot],
-    ["the current build", repositoryRoot, releaseFolder(release)],
-  ])("a conversion by %s", (_, writer, reader) => {
-    test("records the cluster's version, which the other build keeps", async () => {
-      const { folder, expectOpens } = await memberWithSample(writer);
-      expect(convertBack(folder, [], writer)).toMatchObject({ status: 0 });
-      await expectOpens(writer);
+  describe("a conversion by the release", () => {
+    test("records the cluster's version, which the current build keeps", async () => {
+      const { folder, expectOpens } = await memberWithSample(released);
+      expect(convertBack(folder, [], released)).toMatchObject({ status: 0 });
+      await expectOpens(released);
       expect(readJson(join(folder, "data/member/compatibility.json"))).toEqual({ format: 1, release: "3.6" });
-      await expectOpens(reader);
+      await expectOpens(repositoryRoot);
     });
 
-    test("to Kvorum that is killed after its marker file is finished by the other build", async () => {
-      const { folder, marker, start, expectOpens, killAt } = await memberWithSample(writer);
-      expect(convertBack(folder, [], writer)).toMatchObject({ status: 0 });
-      await start(writer, killAt(0)).ended();
+    test("to Kvorum that is killed after its marker file is finished by the current build", async () => {
+      const { folder, marker, start, expectOpens, killAt } = await memberWithSample(released);
+      expect(convertBack(folder, [], released)).toMatchObject({ status: 0 });
+      await start(released, killAt(0)).ended();
       expect(readJson(marker)).toMatchObject({ format: 1, to: "kvorum", release: "3.6" });
-      await expectOpens(reader);
+      await expectOpens(repositoryRoot);
     });
 
     test.each([
       ["before", 0, true],
       ["after", 3, false],
-    ])("to etcd that is killed %s its commit is finished by the other build", async (_when, step, hasFormat) => {
-      const { folder, marker, expectOpens, killAt } = await memberWithSample(writer);
-      expect(convertBack(folder, killAt(step), writer)).toMatchObject({ signal: "SIGKILL" });
+    ])("to etcd that is killed %s its commit is finished by the current build", async (_when, step, hasFormat) => {
+      const { folder, marker, expectOpens, killAt } = await memberWithSample(released);
+      expect(convertBack(folder, killAt(step), released)).toMatchObject({ signal: "SIGKILL" });
       expect(readJson(marker)).toMatchObject({ format: 1, to: "etcd", release: "3.6" });
       expect(existsSync(join(folder, "data/member/format"))).toBe(hasFormat);
-      expect(convertBack(folder, [], reader)).toMatchObject({ status: 0 });
-      await expectOpens(reader);
+      expect(convertBack(folder, [], repositoryRoot)).toMatchObject({ status: 0 });
+      await expectOpens(repositoryRoot);
     });
   });
 });

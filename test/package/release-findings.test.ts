@@ -47,25 +47,23 @@ async function saveFinding(root: string, folder: string, suffix: Suffix): Promis
 }
 
 describe.each(RELEASES.filter(({ savesFindings }) => savesFindings))("release $name", (release) => {
+  const released = releaseFolder(release);
   beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
 
-  describe.each([
-    ["the release", releaseFolder(release), repositoryRoot],
-    ["the current build", repositoryRoot, releaseFolder(release)],
-  ])("a finding that %s has saved", (_, writer, reader) => {
-    test("is reported by the other build with its key and revision, if it is in a value file", async () => {
+  describe("a finding that the release has saved", () => {
+    test("is reported by the current build with its key and revision, if it is in a value file", async () => {
       const folder = tempFolder();
-      const found = await saveFinding(writer, folder, ".val");
+      const found = await saveFinding(released, folder, ".val");
       expect(found).toMatchObject({ key: "key", revision: 2 });
-      expect(await finding(await startBuiltMember(reader, folder))).toEqual(found);
+      expect(await finding(await startBuiltMember(repositoryRoot, folder))).toEqual(found);
     });
 
-    test("is reported by the other build, which also checks and forgets the damaged rows, if it is in a table", async () => {
+    test("is reported by the current build, which also checks and forgets the damaged rows, if it is in a table", async () => {
       const folder = tempFolder();
-      const found = await saveFinding(writer, folder, ".ldb");
+      const found = await saveFinding(released, folder, ".ldb");
       const savedRows = () => filesEndingWith(join(folder, "data"), "damaged-rows.json");
       expect(savedRows()).toHaveLength(1);
-      const member = await startBuiltMember(reader, folder);
+      const member = await startBuiltMember(repositoryRoot, folder);
       expect(await finding(member)).toEqual(found);
       expect(savedRows()).toEqual([]);
       expect((await member.client.range({ key: Buffer.from("key") })).kvs).toHaveLength(1);

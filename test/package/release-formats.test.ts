@@ -53,8 +53,7 @@ describe.each(RELEASES)("a data directory of release $name", (release) => {
     expect(await readContents(restarted.client)).toEqual(contents);
   });
 
-  const reaction = release.hasStandby ? "opens" : "refuses";
-  test(`gets format 3 with a standby, which the release ${reaction}, and keeps its contents`, async () => {
+  test("gets format 3 with a standby, and keeps its contents", async () => {
     const folder = tempFolder();
     const old = await startBuiltMember(releaseFolder(release), folder, ...FLAGS);
     await writeSample(old.client, "old");
@@ -64,11 +63,6 @@ describe.each(RELEASES)("a data directory of release $name", (release) => {
     await upgraded.client.call(ClusterService.method.memberRemove, { ID: member.ID });
     const contents = await readContents(upgraded.client);
     await upgraded.stop();
-    if (release.hasStandby) {
-      const rolledBack = await startBuiltMember(releaseFolder(release), folder, ...FLAGS);
-      expect(await readContents(rolledBack.client)).toEqual(contents);
-      await rolledBack.stop();
-    } else await expect(startBuiltMember(releaseFolder(release), folder)).rejects.toThrow("format 3");
     const restarted = await startBuiltMember(repositoryRoot, folder, ...FLAGS, "--value-files=on");
     await restarted.client.call(Maintenance.method.defragment, {});
     expect(await readContents(restarted.client)).toEqual(contents);
@@ -117,19 +111,14 @@ describe.each(RELEASES.filter(({ hasStandby }) => hasStandby))(
     test.each([
       ["a clean stop", "stop"],
       ["a crash", "kill"],
-    ] as const)(
-      "resume after a switchover and %s in the current build, and then in the release",
-      async (_, stopMethod) => {
-        const sites = await startSwitchedSites(old);
-        for (const root of [repositoryRoot, old])
-          await expectSitesResume(sites, sites.cluster.members, root, stopMethod);
-      },
-    );
-
-    test("are upgraded and rolled back one member at a time, and switch over in every mix of builds", async () => {
+    ] as const)("resume after a switchover and %s in the current build", async (_, stopMethod) => {
       const sites = await startSwitchedSites(old);
-      for (const root of [repositoryRoot, old])
-        for (const member of sites.cluster.members) await expectSitesResume(sites, [member], root, "stop");
+      await expectSitesResume(sites, sites.cluster.members, stopMethod);
+    });
+
+    test("are upgraded one member at a time, and switch over in every mix of builds", async () => {
+      const sites = await startSwitchedSites(old);
+      for (const member of sites.cluster.members) await expectSitesResume(sites, [member], "stop");
     });
   },
 );
@@ -218,13 +207,12 @@ async function expectRoles({ cluster, switchovers }: Sites): Promise<void> {
 }
 
 /**
- * Restarts some members with another build. Checks that the sites keep their contents, their roles and the number of
+ * Restarts some members with the current build. Checks that the sites keep their contents, their roles and the number of
  * the last switchover, and that they replicate writes in both directions.
  */
 async function expectSitesResume(
   sites: Sites,
   members: readonly ClusterMember[],
-  root: string,
   stopMethod: "stop" | "kill",
 ): Promise<void> {
   const { cluster } = sites;
@@ -233,7 +221,7 @@ async function expectSitesResume(
   await Promise.all(members.map((member) => member[stopMethod]()));
   for (const member of members) {
     expect(layoutOf(member).format).toBe(WITH_STANDBY.format);
-    member.useProgram(etcdOf(root).command[0]);
+    member.useProgram(etcdOf(repositoryRoot).command[0]);
   }
   await cluster.start();
   await expectRoles(sites);

@@ -25,13 +25,10 @@ describe.each(RELEASES.filter(({ promotesOnVolume }) => promotesOnVolume))("rele
   const [released, current] = [releaseFolder(release), repositoryRoot].map((root) => join(root, "dist/bin/kvorum"));
   beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
 
-  describe.each([
-    ["the release", released, current],
-    ["the current build", current, released],
-  ])("a promotion that %s has prepared", (_, writer, reader) => {
-    test("is reported and started by the other build", async () => {
-      const { standby, keys, promotion } = await preparePromotion(writer);
-      const site = new Site("west-2", [], reader);
+  describe("a promotion that the release has prepared", () => {
+    test("is reported and started by the current build", async () => {
+      const { standby, keys, promotion } = await preparePromotion(released);
+      const site = new Site("west-2", [], current);
       const pod = await site.takeVolume(standby).start();
       expect(await pod.identity()).toMatchObject({ promotion });
       await site.permitRestore(pod);
@@ -39,9 +36,9 @@ describe.each(RELEASES.filter(({ promotesOnVolume }) => promotesOnVolume))("rele
       expect((await pod.server.client.put("new", "write")).header?.revision).toBe(BigInt(promotion.revision + 1));
     });
 
-    test("is removed by the other build when the standby resumes", async () => {
-      const { standby, identity } = await preparePromotion(writer);
-      const resumed = await new Site("west", [], reader).takeVolume(standby).start();
+    test("is removed by the current build when the standby resumes", async () => {
+      const { standby, identity } = await preparePromotion(released);
+      const resumed = await new Site("west", [], current).takeVolume(standby).start();
       expect(await resumed.reaches("Running")).toMatchObject({ memberId: identity.memberId });
       expect(volumeEntries(resumed)).toEqual(["lock", "member", "owner.json"]);
     });

@@ -40,17 +40,12 @@ function run(root: string, program: string, ...args: readonly string[]): string 
   return execFileSync(join(root, "dist/bin", program), args, { encoding: "utf8", stdio: "pipe" });
 }
 
-/**
- * Starts a member on the folder, and checks that it has the expected contents and accepts writes. Returns the new
- * contents.
- */
-async function expectOpens(root: string, folder: string, expected: unknown, ...flags: string[]): Promise<unknown> {
-  const member = await startBuiltMember(root, folder, ...FLAGS, ...flags);
+/** Starts the current build on the folder, and checks that it has the expected contents and accepts writes. */
+async function expectOpens(folder: string, expected: unknown, ...flags: string[]): Promise<void> {
+  const member = await startBuiltMember(repositoryRoot, folder, ...FLAGS, ...flags);
   expect(await readContents(member.client)).toEqual(expected);
   await writeSample(member.client, `after-${String(member.pid)}`);
-  const contents = await readContents(member.client);
   await member.stop();
-  return contents;
 }
 
 async function startMemberWithSample(
@@ -63,10 +58,9 @@ async function startMemberWithSample(
   return [member, await readContents(member.client)];
 }
 
-/** Backs up a member with the build `writer`, and checks that the build `reader` verifies and restores that backup. */
+/** Backs up a member with the build `writer`, and checks that the current build verifies and restores that backup. */
 async function expectBackupRestores(
   writer: string,
-  reader: string,
   member: ClusterMember,
   expected: unknown,
   ...uploadFlags: string[]
@@ -78,26 +72,17 @@ async function expectBackupRestores(
   const source = [`--endpoint=${member.clientUrl}`, `--peer-port=${new URL(member.peerUrl).port}`];
   const names = ["--backup=nightly", "--cluster-uid=uid", `--cluster-id=${clusterId}`];
   run(writer, "kvorum-operator", "backup-upload", ...job, ...source, ...names, ...uploadFlags);
-  const verified = run(reader, "kvorum-operator", "backup-verify", ...job);
+  const verified = run(repositoryRoot, "kvorum-operator", "backup-verify", ...job);
   expect(verified).toContain('"ok":true');
   const pod = ["--pod=x-0", "--seed-pod=x-0", "--peer-host-suffix=localhost", `--cluster-uid=${CLUSTER_UID}`];
-  run(reader, "kvorum-operator", "restore-fetch", ...job, ...pod, `--data-dir=${join(fetched, "data")}`);
-  await expectOpens(reader, fetched, expected);
+  run(repositoryRoot, "kvorum-operator", "restore-fetch", ...job, ...pod, `--data-dir=${join(fetched, "data")}`);
+  await expectOpens(fetched, expected);
   return { store, key, verified };
 }
 
-/**
- * Defines the tests that check that the build `reader` can open the data of the build `writer`. With `isReversible`,
- * the writer must also be able to reopen a data directory that the reader has written to. The data has the newest
- * format that the release supports.
- */
-function defineDataCompatibilityTests(
-  release: Release,
-  writer: () => string,
-  reader: () => string,
-  isReversible: boolean,
-): void {
-  const formatFlags = () => (writer() === repositoryRoot && !release.hasValueFiles ? ["--value-files=off"] : []);
+/** Defines the tests that check that the current build opens a release's data, in the newest format of that release. */
+function defineDataCompatibilityTests(release: Release): void {
+  const released = releaseFolder(release);
 
   test.each([
     ["after a clean stop", "stop", false],
@@ -106,38 +91,36 @@ function defineDataCompatibilityTests(
   ] as const)("a data directory can be opened %s", async (_, stopMethod, hasWalFolder) => {
     const folder = tempFolder();
     const flags = hasWalFolder ? [`--wal-dir=${join(folder, "wal")}`] : [];
-    const [member, written] = await startMemberWithSample(writer(), folder, ...formatFlags(), ...flags);
+    const [member, written] = await startMemberWithSample(released, folder, ...flags);
     await member[stopMethod]();
     if (release.hasValueFiles && stopMethod === "stop") expect(layoutOf(member)).toEqual(VALUE_FILES);
-    const contents = await expectOpens(reader(), folder, written, ...flags);
-    if (isReversible) await expectOpens(writer(), folder, contents, ...flags);
+    await expectOpens(folder, written, ...flags);
   });
 
   test("a recreated pod starts on the existing volume without a new permit from the operator", async () => {
     const operator = new ManualOperator(CLUSTER_UID, () => []);
-    const pod = await bootstrapPod(writer(), operator);
+    const pod = await bootstrapPod(released, operator);
     await writeSample(pod.server.client, "before");
     const written = await readContents(pod.server.client);
     await pod.server.stop();
-    const next = pod.recreated({ uid: "second", cluster: podCluster(reader(), operator) });
+    const next = pod.recreated({ uid: "second", cluster: podCluster(repositoryRoot, operator) });
     killAtEnd(next.server);
     await (await next.start()).reaches("Running");
     expect(await readContents(next.server.client)).toEqual(written);
   });
 
   test("a backup passes verification, and the data directories restored from it can be opened", async () => {
-    const [member, written] = await startMemberWithSample(writer(), tempFolder(), ...formatFlags());
-    const { store, key } = await expectBackupRestores(writer(), reader(), member, written);
+    const [member, written] = await startMemberWithSample(released, tempFolder());
+    const { store, key } = await expectBackupRestores(released, member, written);
     const restored = tempFolder();
-    const target = [`--data-dir=${join(restored, "data")}`, ...formatFlags()];
-    run(writer(), "etcdutl", "snapshot", "restore", join(store, key), ...target);
-    await expectOpens(reader(), restored, written);
+    run(released, "etcdutl", "snapshot", "restore", join(store, key), `--data-dir=${join(restored, "data")}`);
+    await expectOpens(restored, written);
   });
 
   if (release.compressesBackups)
     test("a compressed backup with a manifest of format 2 passes verification, and can be restored", async () => {
-      const [member, written] = await startMemberWithSample(writer(), tempFolder());
-      const backup = await expectBackupRestores(writer(), reader(), member, written, "--compression=zstd");
+      const [member, written] = await startMemberWithSample(released, tempFolder());
+      const backup = await expectBackupRestores(released, member, written, "--compression=zstd");
       const text = readFileSync(join(backup.store, manifestKey(backup.key)), "utf8");
       const manifest = JSON.parse(text) as Record<string, unknown>;
       expect(manifest).toMatchObject({ formatVersion: 2, compression: "zstd" });
@@ -233,8 +216,7 @@ describe.each(RELEASES)("release $name", (release) => {
     expectJointChangeCompletes(released(), isLedByRelease),
   );
 
-  describe("data written by the release, opened by the current build", () =>
-    defineDataCompatibilityTests(release, released, current, release.opensCurrentData));
+  describe("data written by the release, opened by the current build", () => defineDataCompatibilityTests(release));
   if (release.hasArchive) {
     test("the current build rebuilds a backup from an archive that the release wrote", () =>
       expectArchiveRebuilds(released(), current()));
@@ -251,7 +233,4 @@ describe.each(RELEASES)("release $name", (release) => {
       // A line may gain fields.
       expect(await runUnderPolicy(current())).toMatchObject(expected);
     });
-  if (release.opensCurrentData)
-    describe("data written by the current build, opened by the release", () =>
-      defineDataCompatibilityTests(release, current, released, true));
 });

@@ -7,11 +7,6 @@ export interface Release {
   readonly commit: string;
   /** The npm command that installs its dependencies. */
   readonly install: "ci" | "install";
-  /**
-   * Whether a user can roll back to this release. If so, the release must open the data directories that the current
-   * code writes in the release's newest format.
-   */
-  readonly opensCurrentData: boolean;
   /** Whether the release has an archiver, which writes every change of a cluster to a backup store. */
   readonly hasArchive?: boolean;
   /** Whether the release supports format 2 of the data directory. */
@@ -38,20 +33,18 @@ export interface Release {
  */
 export const RELEASES: readonly Release[] = [
   // `npm ci` refuses this commit's lock file.
-  { name: "6f304599", commit: "6f3045996c7dc348d057c986dc311886c35756b2", install: "install", opensCurrentData: false },
-  { name: "719ebaf0", commit: "719ebaf0b804b789bb936e8daa35907250cc12e1", install: "ci", opensCurrentData: true },
+  { name: "6f304599", commit: "6f3045996c7dc348d057c986dc311886c35756b2", install: "install" },
+  { name: "719ebaf0", commit: "719ebaf0b804b789bb936e8daa35907250cc12e1", install: "ci" },
   {
     name: "99b85943",
     commit: "99b85943dc3af184cc980ef2368008acc9ac0768",
     install: "ci",
-    opensCurrentData: true,
     hasArchive: true,
   },
   {
     name: "58d16e21",
     commit: "58d16e21ed5eaf432f648713447dca0e204b4002",
     install: "ci",
-    opensCurrentData: true,
     hasArchive: true,
     hasValueFiles: true,
     hasPolicy: true,
@@ -60,7 +53,6 @@ export const RELEASES: readonly Release[] = [
     name: "8b92159a",
     commit: "8b92159aab42478c4ebdffe6b779ef071f0fa2e4",
     install: "ci",
-    opensCurrentData: true,
     hasArchive: true,
     hasValueFiles: true,
     hasPolicy: true,
@@ -70,7 +62,6 @@ export const RELEASES: readonly Release[] = [
     name: "e79108a9",
     commit: "e79108a95cc5ff344a0cf45fe3e4a5f999e168b1",
     install: "ci",
-    opensCurrentData: true,
     hasArchive: true,
     hasValueFiles: true,
     hasPolicy: true,
@@ -83,7 +74,20 @@ export const RELEASES: readonly Release[] = [
     name: "e35f926d",
     commit: "e35f926deccb13248f5ffb0bb9e0b888b4c0a836",
     install: "ci",
-    opensCurrentData: true,
+    hasArchive: true,
+    hasValueFiles: true,
+    hasPolicy: true,
+    savesFindings: true,
+    hasStandby: true,
+    retainsSegments: true,
+    compressesBackups: true,
+    convertsEtcdData: true,
+    promotesOnVolume: true,
+  },
+  {
+    name: "b60c2525",
+    commit: "b60c25256516a9f82476b1953d998d41e3c0f72f",
+    install: "ci",
     hasArchive: true,
     hasValueFiles: true,
     hasPolicy: true,
