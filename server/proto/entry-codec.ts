@@ -1,7 +1,7 @@
 import { Slab } from "../base/slab.ts";
 import type { InternalRaftRequest } from "./gen/raft_internal_pb.js";
 import type { PutRequest, TxnRequest } from "./gen/rpc_pb.js";
-import { cacheDecodedRequest, takeCachedRequest, cachedWireBytes } from "./wire-cache.ts";
+import { cacheDecodedRequest, takeCachedRequest, takeEncodedTxn } from "./wire-cache.ts";
 import { tryFastDecode } from "./try-fast-decode.ts";
 import { putSize, readPut, writePut } from "./put-codec.ts";
 import { canFastEncodeTxn, readTxn, txnSize, writeTxn } from "./txn-codec.ts";
@@ -36,20 +36,20 @@ export interface EntryOrigin {
 
 /** Encodes a put as a log entry. Returns undefined if the generated codec must encode it. */
 export function encodePutEntry(put: PutRequest, origin: EntryOrigin): Uint8Array | undefined {
-  if (put.$unknown || !isPrintableAscii(origin.username)) return undefined;
+  if (!isPrintableAscii(origin.username)) return undefined;
   return encodeEntry(TAG.put, put, putSize(put), writePut, origin);
 }
 
 /** Encodes a transaction as a log entry. Returns undefined if the generated codec must encode it. */
 export function encodeTxnEntry(txn: TxnRequest, origin: EntryOrigin): Uint8Array | undefined {
   if (!isPrintableAscii(origin.username)) return undefined;
-  const wire = cachedWireBytes(txn);
-  if (wire) {
-    const data = encodeEntry(TAG.txn, wire, wire.length, (writer, bytes) => writer.raw(bytes), origin);
-    cacheDecodedRequest(data, { ...createEntryRequest(origin), txn });
-    return data;
-  }
-  return canFastEncodeTxn(txn) ? encodeEntry(TAG.txn, txn, txnSize(txn), writeTxn, origin) : undefined;
+  const encoded = takeEncodedTxn(txn);
+  if (!encoded && !canFastEncodeTxn(txn)) return undefined;
+  const data = encoded
+    ? encodeEntry(TAG.txn, encoded, encoded.length, (writer, bytes) => writer.raw(bytes), origin)
+    : encodeEntry(TAG.txn, txn, txnSize(txn), writeTxn, origin);
+  cacheDecodedRequest(data, () => ({ ...createEntryRequest(origin), txn }));
+  return data;
 }
 
 /**

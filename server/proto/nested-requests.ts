@@ -9,10 +9,10 @@ import {
 import { TxnRequestSchema, type TxnRequest } from "./gen/rpc_pb.js";
 import { decodeRequest } from "./decode-request.ts";
 import { tryFastDecodeEntry } from "./entry-codec.ts";
-import { cacheWireBytes } from "./wire-cache.ts";
+import { cacheEncodedTxn } from "./wire-cache.ts";
 import { tryFastDecode } from "./try-fast-decode.ts";
 import { escapeInvalidStrings } from "./escape-invalid-strings.ts";
-import { readTxn, readTxnInSlices } from "./txn-codec.ts";
+import { encodeTxnInSlices, ITEMS_PER_SLICE, readTxn, readTxnInSlices } from "./txn-codec.ts";
 import { WireError } from "./wire-error.ts";
 import { WireReader } from "./wire.ts";
 
@@ -29,26 +29,26 @@ const MAX_ENTRY_DEPTH = 1000;
 
 /** Decodes a transaction from a client. */
 export function decodeTxn(bytes: Uint8Array): TxnRequest {
-  return finishTxnDecode(bytes, tryFastDecode(bytes, readTxn));
+  return tryFastDecode(bytes, readTxn) ?? decodeRequest(TxnRequestSchema, bytes, { recursionLimit: MAX_TXN_DEPTH });
 }
 
 /**
  * Decodes a transaction in time slices, yielding between them so that other work can run. Unusual input falls back to
- * the generated codec, which does not yield.
+ * the generated codec, which does not yield. A transaction with many operations is also encoded for its log entry here,
+ * because a proposal cannot yield.
  */
 export function* decodeTxnInSlices(bytes: Uint8Array): Slices<TxnRequest> {
+  const progress = { items: 0 };
   let fastResult: TxnRequest | undefined;
   try {
-    fastResult = yield* readTxnInSlices(new WireReader(bytes));
+    fastResult = yield* readTxnInSlices(new WireReader(bytes), progress);
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
   }
-  return finishTxnDecode(bytes, fastResult);
-}
-
-function finishTxnDecode(bytes: Uint8Array, fastResult: TxnRequest | undefined): TxnRequest {
   if (!fastResult) return decodeRequest(TxnRequestSchema, bytes, { recursionLimit: MAX_TXN_DEPTH });
-  cacheWireBytes(fastResult, bytes);
+  // No encoding of a transaction is shorter than this codec's.
+  if (progress.items >= ITEMS_PER_SLICE)
+    cacheEncodedTxn(fastResult, yield* encodeTxnInSlices(fastResult, bytes.length));
   return fastResult;
 }
 

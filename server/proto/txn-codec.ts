@@ -1,3 +1,4 @@
+import { assert } from "../base/assert.ts";
 import type { Slices } from "../base/slices.ts";
 import type { Compare, DeleteRangeRequest, RequestOp, TxnRequest } from "./gen/rpc_pb.js";
 import { putSize, readPut, writePut } from "./put-codec.ts";
@@ -8,7 +9,8 @@ import {
   lengthDelimitedSize,
   numberFieldSize,
   type WireReader,
-  type WireWriter,
+  varintSize,
+  WireWriter,
 } from "./wire.ts";
 
 /*
@@ -41,8 +43,8 @@ const MAX_ENUM = 4;
  */
 const MAX_NESTING_LEVELS = 8;
 
-/** The number of operations and comparisons that are read in one time slice. */
-const ITEMS_PER_SLICE = 1000;
+/** The number of operations and comparisons that are read or written in one time slice. */
+export const ITEMS_PER_SLICE = 1000;
 
 const EMPTY = new Uint8Array(0);
 
@@ -64,11 +66,11 @@ export function readTxn(reader: WireReader, remainingLevels = MAX_NESTING_LEVELS
   return txn;
 }
 
-/** Like `readTxn`, but yields between time slices. Meant for transactions with thousands of operations. */
+/** Like `readTxn`, but yields between time slices. Counts the operations and comparisons in `progress`. */
 export function* readTxnInSlices(
   reader: WireReader,
+  progress: { items: number },
   remainingLevels = MAX_NESTING_LEVELS,
-  progress = { items: 0 },
 ): Slices<TxnRequest | undefined> {
   if (remainingLevels === 0) return undefined;
   const txn = emptyTxn();
@@ -80,7 +82,7 @@ export function* readTxnInSlices(
     let item: Compare | RequestOp | undefined;
     if (tag === TAG.compare) item = readCompare(reader);
     else if (reader.peek() !== OP_TAG.txn) item = readOp(reader, remainingLevels);
-    else item = yield* readNestedTxnOp(reader, (inner) => readTxnInSlices(inner, remainingLevels - 1, progress));
+    else item = yield* readNestedTxnOp(reader, (inner) => readTxnInSlices(inner, progress, remainingLevels - 1));
     if (!addItem(txn, tag, item)) return undefined;
     reader.leave(outer);
   }
@@ -111,16 +113,11 @@ function addItem(txn: TxnRequest, tag: number, item: Compare | RequestOp | undef
   return true;
 }
 
-/** Checks whether `writeTxn` can encode everything in a transaction. */
-export function canFastEncodeTxn(
-  { $unknown, compare, success, failure }: TxnRequest,
-  remainingLevels = MAX_NESTING_LEVELS,
-): boolean {
-  if (remainingLevels === 0 || $unknown || compare.some((comparison) => comparison.$unknown)) return false;
-  return (
-    success.every((op) => canFastEncodeOp(op, remainingLevels)) &&
-    failure.every((op) => canFastEncodeOp(op, remainingLevels))
-  );
+/** Checks whether a transaction has few enough levels for `writeTxn`. */
+export function canFastEncodeTxn({ success, failure }: TxnRequest, remainingLevels = MAX_NESTING_LEVELS): boolean {
+  const fits = ({ request }: RequestOp): boolean =>
+    request.case !== "requestTxn" || canFastEncodeTxn(request.value, remainingLevels - 1);
+  return remainingLevels > 0 && success.every(fits) && failure.every(fits);
 }
 
 /** Returns the encoded size of a transaction, without tag or length. */
@@ -133,13 +130,56 @@ export function txnSize({ compare, success, failure }: TxnRequest): number {
 }
 
 export function writeTxn(writer: WireWriter, { compare, success, failure }: TxnRequest): void {
-  for (const comparison of compare) {
-    writer.byte(TAG.compare);
-    writer.varint(compareSize(comparison));
-    writeCompare(writer, comparison);
-  }
+  for (const comparison of compare) writeCompare(writer, comparison);
   for (const op of success) writeOp(writer, TAG.success, op);
   for (const op of failure) writeOp(writer, TAG.failure, op);
+}
+
+/**
+ * Encodes a transaction as `writeTxn` does, but yields between time slices. It fills a buffer of `maxBytes` from the end,
+ * so that it knows the length of a nested transaction without measuring it first.
+ */
+export function* encodeTxnInSlices(txn: TxnRequest, maxBytes: number): Slices<Uint8Array> {
+  const writer = new WireWriter(new Uint8Array(maxBytes));
+  const start = yield* writeTxnBefore(writer, maxBytes, txn, { items: 0 });
+  assert(start >= 0, "a transaction fits in its buffer");
+  return writer.buffer.subarray(start);
+}
+
+/** Writes a transaction so that it ends at the offset `end`. Returns the offset at which it starts. */
+function* writeTxnBefore(
+  writer: WireWriter,
+  end: number,
+  txn: TxnRequest,
+  progress: { items: number },
+): Slices<number> {
+  let start = end;
+  for (const branch of ["failure", "success"] as const) {
+    for (const op of txn[branch].toReversed()) {
+      if (++progress.items % ITEMS_PER_SLICE === 0) yield;
+      if (op.request.case === "requestTxn") {
+        const inner = yield* writeTxnBefore(writer, start, op.request.value, progress);
+        start = writePrefix(writer, TAG[branch], writePrefix(writer, OP_TAG.txn, inner, start), start);
+      } else {
+        writer.position = start -= lengthDelimitedSize(opSize(op));
+        writeOp(writer, TAG[branch], op);
+      }
+    }
+  }
+  for (const comparison of txn.compare.toReversed()) {
+    if (++progress.items % ITEMS_PER_SLICE === 0) yield;
+    writer.position = start -= lengthDelimitedSize(compareSize(comparison));
+    writeCompare(writer, comparison);
+  }
+  return start;
+}
+
+/** Writes a tag and a length in front of the bytes from `start` to `end`. Returns the offset of the tag. */
+function writePrefix(writer: WireWriter, tag: number, start: number, end: number): number {
+  const offset = (writer.position = start - 1 - varintSize(end - start));
+  writer.byte(tag);
+  writer.varint(end - start);
+  return offset;
 }
 
 function readOp(reader: WireReader, remainingLevels: number): RequestOp | undefined {
@@ -170,13 +210,6 @@ function readOp(reader: WireReader, remainingLevels: number): RequestOp | undefi
     reader.leave(outer);
   }
   return { $typeName: "etcdserverpb.RequestOp", request };
-}
-
-function canFastEncodeOp({ $unknown, request }: RequestOp, remainingLevels: number): boolean {
-  if ($unknown) return false;
-  return request.case === "requestTxn"
-    ? canFastEncodeTxn(request.value, remainingLevels - 1)
-    : !request.value?.$unknown;
 }
 
 /** Returns the encoded size of a `RequestOp`, including the tag and length of the request inside it. */
@@ -296,7 +329,10 @@ function unionSize(union: Compare["targetUnion"]): number {
   return union.value === 0n ? 2 : numberFieldSize(union.value);
 }
 
-function writeCompare(writer: WireWriter, { result, target, key, targetUnion, rangeEnd }: Compare): void {
+function writeCompare(writer: WireWriter, comparison: Compare): void {
+  const { result, target, key, targetUnion, rangeEnd } = comparison;
+  writer.byte(TAG.compare);
+  writer.varint(compareSize(comparison));
   writer.enumField(COMPARE_TAG.result, result);
   writer.enumField(COMPARE_TAG.target, target);
   writer.bytesField(COMPARE_TAG.key, key);

@@ -13,22 +13,24 @@ import type { TxnRequest } from "./gen/rpc_pb.js";
 /** Smaller messages are faster to encode and decode than to look up. */
 const MIN_CACHED_BYTES = 16 * 1024;
 
-const wireBytesByTxn = new WeakMap<TxnRequest, Uint8Array>();
+const encodingsByTxn = new WeakMap<TxnRequest, Uint8Array>();
 const requestsByEntry = new WeakMap<Uint8Array, InternalRaftRequest>();
 
-/** Caches the bytes that a transaction was decoded from. They must contain nothing that the encoder would omit. */
-export function cacheWireBytes(txn: TxnRequest, wire: Uint8Array): void {
-  if (wire.length >= MIN_CACHED_BYTES) wireBytesByTxn.set(txn, wire);
+/** Caches the result of `encodeTxnInSlices`. It goes into the log, so it must never be the bytes that a client sent. */
+export function cacheEncodedTxn(txn: TxnRequest, encoded: Uint8Array): void {
+  encodingsByTxn.set(txn, encoded);
 }
 
-/** Returns a transaction's bytes as its sender encoded them, if they are cached. */
-export function cachedWireBytes(txn: TxnRequest): Uint8Array | undefined {
-  return wireBytesByTxn.get(txn);
+/** Removes and returns the encoding that was cached for a transaction. */
+export function takeEncodedTxn(txn: TxnRequest): Uint8Array | undefined {
+  const encoded = encodingsByTxn.get(txn);
+  encodingsByTxn.delete(txn);
+  return encoded;
 }
 
 /** Caches the request that an entry's bytes were encoded from. */
-export function cacheDecodedRequest(data: Uint8Array, request: InternalRaftRequest): void {
-  if (data.length >= MIN_CACHED_BYTES) requestsByEntry.set(data, request);
+export function cacheDecodedRequest(data: Uint8Array, getRequest: () => InternalRaftRequest): void {
+  if (data.length >= MIN_CACHED_BYTES) requestsByEntry.set(data, getRequest());
 }
 
 /**

@@ -7,14 +7,20 @@ import { encodePutEntry, encodeTxnEntry, type EntryOrigin } from "../proto/entry
 /** An operation on the replicated state, as its proposer specifies it. */
 export type Command = Omit<MessageInitShape<typeof InternalRaftRequestSchema>, "header" | "ID" | "$typeName">;
 
-/** Encodes a command as the data of a log entry, on behalf of `caller`. */
+/**
+ * Encodes a command as the data of a log entry, on behalf of `caller`. The bytes depend only on the values of the known
+ * fields, and are those that etcd writes for them. Members may disagree about any other encoding: etcd 3.6.16 takes a
+ * `range_end` that is present but empty for "all later keys", and a newer etcd may act on a field that is unknown here.
+ */
 export function encodeCommand(command: Command, id: bigint, caller: Caller | undefined): Uint8Array {
   const { username, revision } = caller ?? ANONYMOUS_CALLER;
   const authRevision = BigInt(revision);
   const encoded = tryFastEncode(command, { id, username, authRevision });
   if (encoded) return encoded;
   const header = { ID: id, username, authRevision };
-  return toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, { ...command, header }));
+  return toBinary(InternalRaftRequestSchema, create(InternalRaftRequestSchema, { ...command, header }), {
+    writeUnknownFields: false,
+  });
 }
 
 function tryFastEncode({ put, txn }: Command, origin: EntryOrigin): Uint8Array | undefined {

@@ -67,18 +67,19 @@ export class EtcdClient {
     });
   }
 
+  /** Makes a unary call. A request that is given as bytes is sent unchanged. */
   call<I extends DescMessage, O extends DescMessage>(
     method: DescMethodUnary<I, O>,
-    request: MessageInitShape<I>,
+    request: MessageInitShape<I> | Uint8Array,
     timeoutMs = 5000,
     headers: Readonly<Record<string, string>> = {},
   ): Promise<MessageShape<O>> {
     return new Promise((resolve, reject) => {
-      this.#client.makeUnaryRequest<MessageShape<I>, MessageShape<O>>(
+      this.#client.makeUnaryRequest<Uint8Array, MessageShape<O>>(
         `/${method.parent.typeName}/${method.name}`,
-        (message) => Buffer.from(toBinary(method.input, message)),
+        (message) => Buffer.from(message),
         (buffer) => fromBinary(method.output, buffer),
-        create(method.input, request),
+        request instanceof Uint8Array ? request : toBinary(method.input, create(method.input, request)),
         metadataOf({ ...this.#credentials, ...headers }),
         { deadline: Date.now() + timeoutMs },
         (error, response) => {

@@ -183,7 +183,7 @@ test("the fast codec for transactions matches the generated codec byte for byte"
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
 });
 
-test("a large transaction is copied into its entry, and the first decode of that entry reuses the parsed request", () => {
+test("the first decode of a large transaction's entry reuses the parsed request", () => {
   const wire = toBinary(
     TxnRequestSchema,
     create(TxnRequestSchema, {
@@ -297,10 +297,10 @@ test("a corrupted transaction has the same outcome whether it is decoded in slic
   );
 });
 
-test("thousands of deeply nested operations are decoded in slices", () => {
+test("thousands of deeply nested operations are decoded, and encoded for the log, in slices", () => {
   const putOp = { request: { case: "requestPut", value: { key: Uint8Array.of(1) } } } as const;
   const message = create(TxnRequestSchema, wrapInTxns({ success: Array.from({ length: 5000 }, () => putOp) }, 3));
-  expect([...decodeTxnInSlices(toBinary(TxnRequestSchema, message))]).toHaveLength(5);
+  expect([...decodeTxnInSlices(toBinary(TxnRequestSchema, message))]).toHaveLength(10);
 });
 
 test("the fast codec for renewals matches the generated codec, also on repeated and unknown fields", () => {

@@ -18,6 +18,12 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     ["Linux", "etcd"],
     withEnv("KVORUM_HISTORY=all", testFiles("same-history")),
   ),
+  step(
+    "same-log",
+    "Writes in any protobuf encoding get etcd's log entries, with a new seed",
+    ["Linux", "etcd"],
+    withRandomSeed(testFiles("test/conformance/encodings/")),
+  ),
   step("etcd-common", "The common suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE)),
   step("etcd-e2e", "The e2e suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE, "--suite", "e2e")),
   step(
