@@ -1,10 +1,13 @@
 import { checkDeletePermitted, checkPutPermitted, checkTxnPermitted } from "../apply/key-permissions.ts";
 import { ANONYMOUS_CALLER, type Caller } from "../auth/caller.ts";
+import type { RequestKeyRange } from "../auth/permission-ranges.ts";
+import { equalBytes } from "../base/bytes.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
 import type { Operation } from "../policy/total-by-account.ts";
 import type { TokenSigner } from "../ports/token-signer.ts";
 import type { CallContext } from "../rpc/service.ts";
+import { tokenOf } from "../rpc/token-of.ts";
 import { CheckedCall, type AuthChecks } from "./checked-call.ts";
 
 /** The kind of token that this member issues and accepts (etcd's --auth-token). */
@@ -18,8 +21,6 @@ export interface AccessOptions {
   readonly trustsCertificates: boolean;
 }
 
-/** The metadata keys that may hold a token. gRPC clients send the first, and HTTP clients the second. */
-const TOKEN_KEYS = ["token", "authorization"] as const;
 /**
  * A metadata key that HTTP proxies set. If it is present, the certificate is the proxy's and does not identify the
  * user.
@@ -70,6 +71,23 @@ export class Access {
     return checks ? (checks.caller ??= this.#identify(call)) : this.#identify(call);
   }
 
+  /** Throws unless a long call's user may still read the keys. Fails with `user-empty` or `permission-denied`. */
+  checkStillReadable(call: CallContext, keys: RequestKeyRange): void {
+    if (this.isEnabled) this.#options.node.machine.auth.rights.checkRead(this.#currentCaller(call), keys);
+  }
+
+  /** Throws unless a long call's user still has the root role. Fails as `requireAdmin` does. */
+  checkStillAdmin(call: CallContext): void {
+    if (this.isEnabled) this.#options.node.machine.auth.rights.checkAdmin(this.#currentCaller(call));
+  }
+
+  /** Records a long call's user, unless the call has one or the credentials are outdated. */
+  rememberCaller({ login }: CallContext, { username: name, revision }: Caller): void {
+    const { auth } = this.#options.node.machine;
+    const user = login && !login.user && revision >= auth.revision ? auth.findUser(name) : undefined;
+    if (login && user) login.user = { name, passwordHash: user.password };
+  }
+
   /** Returns the error for an operation that the call's caller may not perform, or undefined if it may. */
   findDenial(call: CallContext, caller: Caller, operation: Operation): DomainError | undefined {
     const checks = this.#checksOf(call);
@@ -110,15 +128,17 @@ export class Access {
 
   /**
    * Runs a read with a permission check. `check` throws if the caller lacks permission, and `read` starts immediately
-   * after it. If users or roles change before the read finishes, the check is stale and the call fails. Additional
-   * faults: invalid-auth-token, auth-old-revision.
+   * after it. If users or roles change before the read finishes, the check is stale and the call fails. A long call
+   * is checked again instead. Additional faults: invalid-auth-token, auth-old-revision.
    */
   async authorizedRead<T>(call: CallContext, check: (caller: Caller) => void, read: () => T | Promise<T>): Promise<T> {
     const caller = await this.caller(call);
     check(caller);
     const result = await read();
     const { auth } = this.#options.node.machine;
-    if (caller.revision !== 0 && caller.revision !== auth.revision) throw new DomainError("auth-old-revision");
+    if (caller.revision === 0 || caller.revision === auth.revision) return result;
+    if (!call.login) throw new DomainError("auth-old-revision");
+    check(this.#currentCaller(call));
     return result;
   }
 
@@ -134,21 +154,38 @@ export class Access {
   }
 
   #identify(call: CallContext): Caller | Promise<Caller> {
-    for (const key of TOKEN_KEYS) {
-      const token = call.metadata(key);
-      if (token !== undefined) return this.#callerByToken(call, firstHeaderValue(token).replace(/^Bearer /, ""));
-    }
+    const token = tokenOf(call);
+    if (token !== undefined) return this.#callerByToken(call, firstHeaderValue(token).replace(/^Bearer /, ""));
     return this.#callerByCertificate(call) ?? ANONYMOUS_CALLER;
   }
 
   async #callerByToken(call: CallContext, token: string): Promise<Caller> {
-    const caller = await this.#resolveToken(token);
+    // A long call resolves its token too, because each use keeps a simple token alive.
+    const resolved = await this.#resolveToken(token);
+    const caller = this.#isLoginIntact(call) ? this.#currentCaller(call) : resolved;
     if (caller) {
+      this.rememberCaller(call, caller);
       call.audit?.onAuthenticated(caller.username);
       return caller;
     }
     this.#options.node.logger.warn("invalid auth token", { cause: INVALID_TOKEN_CAUSES[this.#options.tokens.kind] });
     throw new DomainError("invalid-auth-token");
+  }
+
+  /**
+   * Returns the user with which a long call began, for a check against the current permissions. If auth was disabled at
+   * that time, only a certificate can name the user.
+   */
+  #currentCaller(call: CallContext): Caller {
+    const username = call.login?.user?.name ?? (tokenOf(call) === undefined ? this.certificateUser(call) : undefined);
+    return username === undefined ? ANONYMOUS_CALLER : { username, revision: this.#options.node.machine.auth.revision };
+  }
+
+  /** Checks whether a long call's user still has the password with which the call began. */
+  #isLoginIntact({ login }: CallContext): boolean {
+    if (!login?.user) return false;
+    const user = this.#options.node.machine.auth.findUser(login.user.name);
+    return user !== undefined && equalBytes(user.password, login.user.passwordHash);
   }
 
   async #resolveToken(token: string): Promise<Caller | undefined> {

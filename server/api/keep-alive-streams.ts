@@ -3,7 +3,8 @@ import { Fifo } from "../base/fifo.ts";
 import type { LeaseId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../proto/gen/rpc_pb.js";
-import type { StreamCall } from "../rpc/service.ts";
+import type { CallContext, StreamCall } from "../rpc/service.ts";
+import { LongCall } from "./long-call.ts";
 
 /** The renewals of one stream that may be under way. A client has one stream for all its leases. */
 export const MAX_STREAM_RENEWALS = 1024;
@@ -23,7 +24,7 @@ interface Renewal {
 
 export interface Renewer {
   /** Rejects unless the caller may renew the lease. Returns undefined if there is nothing to check. */
-  authorize(id: LeaseId, call: KeepAliveCall): Promise<void> | undefined;
+  authorize(id: LeaseId, call: CallContext): Promise<void> | undefined;
   renew(id: LeaseId, call: KeepAliveCall): Promise<LeaseKeepAliveResponse>;
 }
 
@@ -55,10 +56,11 @@ export class KeepAliveStreams {
       this.#underWay--;
       fail(error);
     };
+    const longCall = new LongCall(call);
     let last: Promise<void> | undefined;
     for await (const { ID } of call.requests) {
       // One check at a time, because it may wait for a login or verify a signature.
-      const authorizing = this.#renewer.authorize(ID, call);
+      const authorizing = this.#renewer.authorize(ID, longCall);
       if (authorizing) await authorizing.catch((error: unknown) => rejectAfter(last, error));
       this.#underWay++;
       last = this.#respondAfter(last, ID, call);

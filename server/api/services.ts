@@ -112,8 +112,8 @@ export function clientServices(
     ...bindService(Maintenance, maintenanceService(node, access, limits.stopsOnDefragment ? serving : undefined), {
       "/etcdserverpb.Maintenance/Snapshot": { encode: encodeSnapshotResponse },
     }),
-    ...bindService(Lock, lockService({ node, kv, lease })),
-    ...bindService(Election, electionService({ node, kv, lease })),
+    ...bindService(Lock, lockService({ node, access, kv, lease })),
+    ...bindService(Election, electionService({ node, access, kv, lease })),
     ...bindService(Membership, membershipService(node, access)),
     ...bindService(Auth, authService({ node, access, hasher })),
     ...bindService(

@@ -1,7 +1,7 @@
 import type { Redirection } from "../base/redirection.ts";
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
 import type { CallAudit } from "../rpc/call-audit.ts";
-import type { CallOrigin, CallContext } from "../rpc/service.ts";
+import type { CallOrigin, CallContext, CallLogin } from "../rpc/service.ts";
 
 /** A base class for wrappers of a call's context. It forwards everything that a subclass does not override. */
 export abstract class WrappedCall implements CallContext {
@@ -29,6 +29,10 @@ export abstract class WrappedCall implements CallContext {
 
   get redirection(): Redirection | undefined {
     return this.#call.redirection;
+  }
+
+  get login(): CallLogin | undefined {
+    return this.#call.login;
   }
 
   onCancelled(run: () => void): void {

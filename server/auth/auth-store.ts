@@ -61,6 +61,11 @@ export class AuthStore {
     return this.#records.revision;
   }
 
+  /** Changes whenever a permission check may get another result. It is 0 while auth is disabled. */
+  get enforcedRevision(): number {
+    return this.isEnabled ? this.revision : 0;
+  }
+
   /**
    * Enables auth. Returns false if it was already enabled. Fails with `root-user-not-exist` or `root-role-not-exist`.
    */
@@ -108,6 +113,10 @@ export class AuthStore {
     const user = this.#records.user(name);
     if (!user) throw new DomainError("user-not-found");
     return user;
+  }
+
+  findUser(name: string): User | undefined {
+    return this.#records.user(name);
   }
 
   /** The user names, sorted by their bytes. */

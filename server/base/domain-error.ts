@@ -57,6 +57,8 @@ export type Fault =
   | "invalid-auth-token"
   | "invalid-auth-management"
   | "auth-old-revision"
+  /** Auth was enabled under a stream that has no credentials for its keys. */
+  | "login-needed"
   | "no-leader"
   /** The member is impaired, and the request has had no effect. */
   | "impaired"

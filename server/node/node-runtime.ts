@@ -114,7 +114,10 @@ export class NodeRuntime {
       onFailure,
       log: this.#log,
       applyQueue: this.#applyQueue,
-      onInstalled: () => this.#requests.proposals.onSnapshotInstalled(),
+      onInstalled: () => {
+        this.#requests.proposals.onSnapshotInstalled();
+        this.#state.authChanges.onApplied();
+      },
       onUnreadable: () => void this.#leaderTransfer.transferForSnapshot(2 * electionTimeoutMs).catch(() => undefined),
     });
     const members = (): readonly Member[] => replica.machine.membership.members;
@@ -230,7 +233,7 @@ export class NodeRuntime {
   }
 
   #makeApplyQueue(): ApplyQueue {
-    const { localSnapshotter, indexSaver } = this.#state;
+    const { localSnapshotter, indexSaver, authChanges } = this.#state;
     return new ApplyQueue({
       ...this.#state,
       replica: this.#recovered.replica,
@@ -244,6 +247,7 @@ export class NodeRuntime {
         this.#effects.onApplyEvents(applyEvents);
       },
       onBatchApplied: () => {
+        authChanges.onApplied();
         localSnapshotter.onApplied();
         indexSaver.saveIfDue();
       },

@@ -14,6 +14,7 @@ import type { Divergence, Log } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import type { AppliedIndex } from "../replica/applied-index.ts";
+import type { AuthChanges } from "../replica/auth-changes.ts";
 import type { Compactor } from "../replica/store/compactor.ts";
 import type { Defragmenter } from "../replica/store/defragmenter.ts";
 import type { Hashing } from "../replica/integrity/hashing.ts";
@@ -61,6 +62,7 @@ export interface NodeComponents {
   readonly leases: LeaseRequests;
   readonly leaseExpiry: LeaseExpiry;
   readonly logins: Logins;
+  readonly authChanges: AuthChanges;
   readonly members: MemberService;
   readonly compactor: Compactor;
   readonly hashing: Hashing;
@@ -144,6 +146,11 @@ export class Node {
   /** The users who are logged in with etcd's simple tokens. */
   get logins(): Logins {
     return this.#components.logins;
+  }
+
+  /** Calls `listener` whenever permissions may have changed. Returns the function that stops that. */
+  onAuthChange(listener: () => void): () => void {
+    return this.#components.authChanges.subscribe(listener);
   }
 
   get members(): MemberService {

@@ -1,5 +1,6 @@
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import { AppliedIndex } from "../replica/applied-index.ts";
+import { AuthChanges } from "../replica/auth-changes.ts";
 import { ResponseBudget } from "../memory/response-budget.ts";
 import { Compactor } from "../replica/store/compactor.ts";
 import { Defragmenter } from "../replica/store/defragmenter.ts";
@@ -28,6 +29,7 @@ import { NO_KNOWN_DAMAGE, type KnownDamage } from "../ports/known-damage.ts";
 /** The components that read, write and maintain the store. They do not depend on clients. */
 export interface StateComponents {
   readonly applied: AppliedIndex;
+  readonly authChanges: AuthChanges;
   readonly workQueue: WorkQueue;
   readonly flusher: StoreFlusher;
   readonly reader: StoreReader;
@@ -75,6 +77,7 @@ export function makeStateComponents(
   const indexSaver = new IndexSaver({ ...background, knownDamage, minRecords });
   return {
     applied,
+    authChanges: new AuthChanges(replica),
     workQueue,
     flusher,
     reader: new StoreReader(replica, pins, workQueue, budget, new RecordFetcher(clock, records)),

@@ -43,6 +43,13 @@ export interface CallContext {
   readonly audit?: CallAudit | undefined;
   /** Defined if an impaired member may send the call to another. A wrapper of the context must pass it on. */
   readonly redirection?: Redirection | undefined;
+  /** Defined if the call may outlast its token. A wrapper of the context must pass it on. */
+  readonly login?: CallLogin | undefined;
+}
+
+/** The user of a long call, and the hash of its password, from the moment when its credentials were first accepted. */
+export interface CallLogin {
+  user: { readonly name: string; readonly passwordHash: Uint8Array } | undefined;
 }
 
 /** A call that responds with any number of messages. */

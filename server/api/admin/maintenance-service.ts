@@ -29,6 +29,7 @@ import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { alarmName } from "./alarm-name.ts";
 import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
+import { LongCall } from "../long-call.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import type { ServingState } from "./serving-state.ts";
 import { refuseOnLearner } from "../refusals.ts";
@@ -78,8 +79,9 @@ export function maintenanceService(
       });
     },
     async snapshot(call) {
-      await access.requireAdmin(call);
-      await streamSnapshot(node, call);
+      const longCall = new LongCall(call);
+      await access.requireAdmin(longCall);
+      await streamSnapshot(node, call, () => access.checkStillAdmin(longCall));
     },
     async moveLeader(request, call) {
       refuseOnLearner(node);
@@ -141,7 +143,11 @@ function status(node: Node): StatusResponse {
 }
 
 /** Streams the snapshot in chunks, followed by its SHA-256 in a separate message. */
-async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, SnapshotResponse>): Promise<void> {
+async function streamSnapshot(
+  node: Node,
+  call: StreamCall<SnapshotRequest, SnapshotResponse>,
+  checkPermission: () => void,
+): Promise<void> {
   const startMs = node.clock.monotonicMs();
   // As in etcd, the version is read before the snapshot is taken.
   const version = node.machine.storageVersion.storedVersion ?? "";
@@ -153,6 +159,7 @@ async function streamSnapshot(node: Node, call: StreamCall<SnapshotRequest, Snap
     let remainingSnapshotBytes = snapshotFile.sizeBytes;
     // `send` encodes immediately, so the chunk's buffer may be reused.
     const send = async (blob: Uint8Array): Promise<void> => {
+      checkPermission();
       const message = { blob, remainingBytes: BigInt(remainingSnapshotBytes), version };
       if (!call.send({ $typeName: "etcdserverpb.SnapshotResponse", ...message }))
         await drainWithTimeout(call, node.clock);

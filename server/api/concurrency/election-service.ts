@@ -19,6 +19,7 @@ import {
 import type { CallContext, Implementation, StreamCall } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import { headerOf } from "../header.ts";
+import { LongCall } from "../long-call.ts";
 import {
   firstWaiterRequest,
   isCreatedAt,
@@ -39,7 +40,7 @@ import { CallWatches } from "../watch/watch-feed.ts";
  */
 export function electionService(services: QueueServices): Implementation<typeof Election> {
   return {
-    campaign: (request, call) => withFaultsAsUnknown(() => campaign(services, request, call)),
+    campaign: (request, call) => withFaultsAsUnknown(() => campaign(services, request, new LongCall(call))),
     async proclaim({ leader, value }, call) {
       const proclamation = { leader: requireLeaderKey(leader), value };
       const header = await withFaultsAsUnknown(() => proclaim(services, proclamation, call));
@@ -71,7 +72,7 @@ async function campaign(
   { name, lease: requestedLease, value }: CampaignRequest,
   call: CallContext,
 ): Promise<CampaignResponse> {
-  const watches = new CallWatches(services.node, call);
+  const watches = new CallWatches(services, call);
   const prefix = queuePrefix(name);
   const lease = await sessionLease(services, requestedLease, call);
   const { key, createRevision, existingValue, header } = await enqueue(services, { prefix, lease, value }, call);
@@ -123,10 +124,11 @@ async function resign(
  * denied, finishes with OK.
  */
 async function observe(services: QueueServices, call: StreamCall<LeaderRequest, LeaderResponse>): Promise<void> {
-  const watches = new CallWatches(services.node, call);
+  const longCall = new LongCall(call);
+  const watches = new CallWatches(services, longCall);
   for await (const { name } of call.requests) {
     try {
-      for (;;) await observeLeader(services, queuePrefix(name), { call, watches });
+      for (;;) await observeLeader(services, queuePrefix(name), { call, longCall, watches });
     } catch (error) {
       if (!call.isCancelled) call.audit?.onWatch(queueRange(queuePrefix(name)), error);
       if (error instanceof DomainError || error instanceof RpcError) return;
@@ -137,6 +139,7 @@ async function observe(services: QueueServices, call: StreamCall<LeaderRequest, 
 
 interface ObserveContext {
   readonly call: StreamCall<LeaderRequest, LeaderResponse>;
+  readonly longCall: LongCall;
   readonly watches: CallWatches;
 }
 
@@ -147,10 +150,10 @@ interface ObserveContext {
 async function observeLeader(
   services: QueueServices,
   prefix: Uint8Array,
-  { call, watches }: ObserveContext,
+  { call, longCall, watches }: ObserveContext,
 ): Promise<void> {
   const { node, kv } = services;
-  const { header, kvs } = await kv.range(firstWaiterRequest(prefix), call);
+  const { header, kvs } = await kv.range(firstWaiterRequest(prefix), longCall);
   call.audit?.onWatch(queueRange(prefix));
   const revision = must(header).revision;
   const [currentLeader] = kvs;

@@ -13,6 +13,7 @@ import {
   type QueueServices,
   type QueueEntry,
 } from "./wait-queue.ts";
+import { LongCall } from "../long-call.ts";
 import { CallWatches } from "../watch/watch-feed.ts";
 
 /**
@@ -22,7 +23,7 @@ import { CallWatches } from "../watch/watch-feed.ts";
 export function lockService(services: QueueServices): Implementation<typeof Lock> {
   return {
     async lock(request, call) {
-      const { header, key } = await withFaultsAsUnknown(() => lock(services, request, call));
+      const { header, key } = await withFaultsAsUnknown(() => lock(services, request, new LongCall(call)));
       return create(LockResponseSchema, { key, ...(header && { header }) });
     },
     async unlock({ key }, call) {
@@ -38,7 +39,7 @@ async function lock(
   { name, lease }: LockRequest,
   call: CallContext,
 ): Promise<{ readonly header: ResponseHeader | undefined; readonly key: Uint8Array }> {
-  const watches = new CallWatches(services.node, call);
+  const watches = new CallWatches(services, call);
   const prefix = queuePrefix(name);
   const session = await sessionLease(services, lease, call);
   const entry = await enqueue(services, { prefix, lease: session, value: new Uint8Array() }, call);

@@ -21,6 +21,7 @@ import {
 import { statusOf } from "../../rpc/fault-status.ts";
 import type { CallContext, Implementation } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
+import type { Access } from "../access.ts";
 import type { CallWatches } from "../watch/watch-feed.ts";
 
 /**
@@ -36,6 +37,7 @@ const SESSION_TTL_SECONDS = 60n;
  */
 export interface QueueServices {
   readonly node: Node;
+  readonly access: Access;
   readonly kv: Implementation<typeof KV>;
   readonly lease: Implementation<typeof Lease>;
 }
@@ -177,6 +179,7 @@ export async function cleanUpAfterFailure(
     metadata: (key) => call.metadata(key),
     peerCommonName: () => call.peerCommonName(),
     audit: call.audit,
+    login: call.login,
     isCancelled: false,
     onCancelled: () => undefined,
   };

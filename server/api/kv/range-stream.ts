@@ -18,6 +18,7 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { completeHeader } from "../header.ts";
+import { LongCall } from "../long-call.ts";
 import { checkRange } from "./kv-checks.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
@@ -47,7 +48,9 @@ export async function rangeStream(node: Node, access: Access, call: RangeCall): 
     checkStreamable(request);
     await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/RangeStream"](request));
     const check = (caller: Caller): void => node.machine.auth.rights.checkRead(caller, request);
-    await access.authorizedRead(call, check, () => sendChunks(node, request, call));
+    const longCall = new LongCall(call);
+    const checkPermission = (): void => access.checkStillReadable(longCall, request);
+    await access.authorizedRead(longCall, check, () => sendChunks(node, request, call, checkPermission));
     return;
   }
 }
@@ -62,7 +65,12 @@ function checkStreamable(request: RangeRequest): void {
   }
 }
 
-async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): Promise<void> {
+async function sendChunks(
+  node: Node,
+  request: RangeRequest,
+  call: RangeCall,
+  checkPermission: () => void,
+): Promise<void> {
   refuseIfCorrupt(node);
   // One reservation covers all chunks, because only two are in flight at a time.
   await node.reserveMemory(call, RESERVED_BYTES);
@@ -70,6 +78,7 @@ async function sendChunks(node: Node, request: RangeRequest, call: RangeCall): P
   const blockingDeadlineMs = node.clock.monotonicMs() + MAX_BLOCKING_STREAM_MS;
   const send = async (message: StreamedRange): Promise<void> => {
     if (call.isCancelled) throw new DomainError("canceled");
+    checkPermission();
     if (!call.send(message)) await drainWithTimeout(call, node.clock);
     // The client is reading. Reserving 0 bytes resets the memory budget's stall timer for this call.
     await node.reserveMemory(call, 0);

@@ -14,7 +14,7 @@ import type {
   WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
 import { MAX_STREAM_RENEWALS } from "../keep-alive-streams.ts";
-import { watchStartKey } from "../watch/watch-stream.ts";
+import { watchStartKey } from "../watch/watch-permissions.ts";
 
 /**
  * The maximum length of a key in a span. Thousands of spans may be waiting for a collector, and a key may be a megabyte

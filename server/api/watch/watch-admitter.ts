@@ -4,8 +4,8 @@ import type { Demand } from "../../policy/rates/demand.ts";
 import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
 import { DEMAND_BYTES, type RequestLimiter } from "../policy/request-limiter.ts";
-import { watchRefusalReason } from "./watch-denial-reason.ts";
-import { watchStartKey, type WatchStream } from "./watch-stream.ts";
+import { watchRefusalReason, watchStartKey } from "./watch-permissions.ts";
+import type { WatchStream } from "./watch-stream.ts";
 
 /** The memory of a waiting create request, in addition to its keys and its demands. */
 const WAITING_CREATE_BYTES = 1024;

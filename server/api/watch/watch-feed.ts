@@ -7,6 +7,7 @@ import type { WatchSink } from "../../replica/store/watch-sink.ts";
 import type { WatchHandle } from "../../replica/store/watchers.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
+import type { Access } from "../access.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 
 /** The feed stops accepting events once its queue has reached this size. Further events are read from history later. */
@@ -25,17 +26,19 @@ export interface WatchedKeys {
 }
 
 /**
- * Runs the internal watches of one call, one at a time. The current watch fails if the call is canceled, which can
- * happen at any time.
+ * Runs the internal watches of one call, one at a time. The current watch fails as soon as the call is canceled, or
+ * its user may no longer read the keys.
  */
 export class CallWatches {
   readonly #node: Node;
+  readonly #checkReadable: (keys: WatchedKeys) => void;
   readonly #memory: CallMemory | undefined;
   #isCancelled = false;
   #feed: WatchFeed | undefined;
 
-  constructor(node: Node, call: CallContext) {
+  constructor({ node, access }: { readonly node: Node; readonly access: Access }, call: CallContext) {
     this.#node = node;
+    this.#checkReadable = (keys) => access.checkStillReadable(call, keys);
     this.#memory = call.consumer?.memory;
     call.onCancelled(() => {
       this.#isCancelled = true;
@@ -46,7 +49,7 @@ export class CallWatches {
   /** Watches the keys from revision `from`, passes the feed to `use`, and closes the feed when `use` finishes. */
   async withFeed<T>(keys: WatchedKeys, from: Revision, use: (feed: WatchFeed) => Promise<T>): Promise<T> {
     if (this.#isCancelled) throw new DomainError("canceled");
-    const feed = new WatchFeed(this.#node, keys, from);
+    const feed = new WatchFeed(this.#node, keys, from, () => this.#checkReadable(keys));
     this.#feed = feed;
     const bytes = KEY_COPIES * (keys.key.length + keys.rangeEnd.length);
     this.#memory?.charge(bytes);
@@ -63,12 +66,16 @@ export class CallWatches {
 /** A watch inside the server whose events are pulled one at a time. The Lock and Election services wait on it. */
 export class WatchFeed {
   readonly #handle: WatchHandle;
+  readonly #checkPermission: () => void;
+  readonly #unsubscribe: () => void;
   readonly #queue = new Fifo<Event>();
   #queuedBytes = 0;
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
-  constructor(node: Node, { key, rangeEnd }: WatchedKeys, from: Revision) {
+  constructor(node: Node, { key, rangeEnd }: WatchedKeys, from: Revision, checkPermission: () => void) {
+    this.#checkPermission = checkPermission;
+    this.#unsubscribe = node.onAuthChange(() => this.#notify());
     const sink: WatchSink = {
       deliver: (events) => {
         for (const event of events) this.#queue.push(event);
@@ -88,10 +95,11 @@ export class WatchFeed {
     this.#handle = node.watch(target, from, sink);
   }
 
-  /** Returns the next event. Rejects if the call was canceled, or if the next revision has been compacted. */
+  /** Returns the next event. Rejects if the call was canceled or is not permitted, or after a compaction. */
   async next(): Promise<Event> {
     for (;;) {
       if (this.#failure) throw this.#failure;
+      this.#checkPermission();
       const event = this.#queue.take();
       if (event) {
         this.#queuedBytes -= totalEventBytes([event]);
@@ -109,6 +117,7 @@ export class WatchFeed {
   }
 
   close(): void {
+    this.#unsubscribe();
     this.#handle.remove();
   }
 

@@ -1,4 +1,5 @@
 import { create } from "@bufbuild/protobuf";
+import type { RequestKeyRange } from "../../auth/permission-ranges.ts";
 import { Fifo } from "../../base/fifo.ts";
 import type { Revision } from "../../base/ids.ts";
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
@@ -52,6 +53,9 @@ interface HistoryBatch {
 /** The queue's state for one watcher: its response options and its queued responses. */
 export interface WatcherQueueState extends WatchResponseOptions {
   readonly id: bigint;
+  readonly keys: RequestKeyRange;
+  /** The auth revision at which the user was last found to be permitted to read the keys. */
+  permittedAt: number;
   /** The size of this watcher's queued responses. */
   queuedBytes: number;
   queuedEvents: number;
@@ -70,9 +74,15 @@ export interface WatcherQueueState extends WatchResponseOptions {
   historyBatch: HistoryBatch | undefined;
 }
 
-export function createWatcherQueueState(id: bigint, { prevKv, fragment }: WatchCreateRequest): WatcherQueueState {
+export function createWatcherQueueState(
+  id: bigint,
+  { prevKv, fragment }: WatchCreateRequest,
+  keys: RequestKeyRange,
+): WatcherQueueState {
   return {
     id,
+    keys,
+    permittedAt: 0,
     wantsPrevKv: prevKv,
     wantsFragments: fragment,
     queuedBytes: 0,
@@ -89,6 +99,8 @@ export interface WatchQueueOptions extends WatchSenderOptions {
   readonly onBug: (error: Error) => void;
   /** Called when a previous value is unreadable. The watcher's remaining events have been dropped. */
   readonly onUnreadable: (queueState: WatcherQueueState) => void;
+  /** Called before a watcher's events are sent. If it returns false, it has dropped them or closed the queue. */
+  readonly checkPermission: (queueState: WatcherQueueState) => boolean;
 }
 
 /**
@@ -238,6 +250,13 @@ export class WatchQueue {
     this.#canceledBytes = 0;
   }
 
+  /** Drops the queued events of a watcher, even if a progress response is queued behind them. */
+  dropEvents(queueState: WatcherQueueState): void {
+    if (queueState.queuedEvents > 0 && queueState.progressResponsesBefore < this.#progressCount)
+      this.#dropProgress(queueState);
+    this.cancelWatcher(queueState);
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#sender.close();
@@ -251,8 +270,14 @@ export class WatchQueue {
     this.#emptied?.resolve();
   }
 
-  /** Drops a watcher's events, and the progress responses that would tell its client that it has received them. */
   #abandonWatcher(queueState: WatcherQueueState): void {
+    this.#dropProgress(queueState);
+    if (!queueState.isCancelled) this.cancelWatcher(queueState);
+    this.#options.onUnreadable(queueState);
+  }
+
+  /** Drops the progress responses that would tell a watcher's client that it has received the dropped events. */
+  #dropProgress(queueState: WatcherQueueState): void {
     this.#queue.retain((item) => {
       if (item.queueState || item.response.created || item.response.canceled) return true;
       if (item.response.watchId !== queueState.id && item.response.watchId !== NO_WATCH) return true;
@@ -260,8 +285,6 @@ export class WatchQueue {
       return false;
     });
     queueState.progressResponsesBefore = this.#progressCount;
-    if (!queueState.isCancelled) this.cancelWatcher(queueState);
-    this.#options.onUnreadable(queueState);
   }
 
   #enqueueEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
@@ -364,6 +387,13 @@ export class WatchQueue {
     this.#stats.pendingEvents += delta;
   }
 
+  #takeNext(): QueueItem | undefined {
+    for (;;) {
+      const queueState = this.#queue.peek()?.queueState;
+      if (!queueState || queueState.isCancelled || this.#options.checkPermission(queueState)) return this.#queue.take();
+    }
+  }
+
   /** Sends the queued responses in order, as fast as the client reads. */
   async #sendLoop(): Promise<void> {
     // Wait, so that responses queued in this event-loop iteration are sent together.
@@ -371,7 +401,7 @@ export class WatchQueue {
     const mayDelay = this.#sentControlCount === this.#controlCount && this.#queuedBytes <= MAX_DELAYED_BYTES;
     const delay = this.#batcher.beforeRound(mayDelay ? this.#queue.length : 0);
     if (delay) await delay;
-    for (let head = this.#queue.take(); head !== undefined; head = this.#queue.take()) {
+    for (let head = this.#takeNext(); head !== undefined; head = this.#takeNext()) {
       const { queueState } = head;
       const bytes = head.queueState ? head.run.bytes : CONTROL_RESPONSE_BYTES;
       if (queueState?.isCancelled === true) {

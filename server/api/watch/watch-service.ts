@@ -1,14 +1,14 @@
 import type { Node } from "../../node/node.ts";
-import type { Watch, WatchCreateRequest, WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
+import type { Watch, WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Access } from "../access.ts";
 import type { RequestLimiter } from "../policy/request-limiter.ts";
 import { refuseOnLearner } from "../refusals.ts";
 import { WatchAdmitter } from "./watch-admitter.ts";
-import { watchDenialReason } from "./watch-denial-reason.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import { WatchPace } from "./watch-pace.ts";
+import { WatchPermissions } from "./watch-permissions.ts";
 import { WatchStream } from "./watch-stream.ts";
 
 /** etcd's Watch service. One gRPC stream carries any number of watchers. */
@@ -22,12 +22,15 @@ export function watchService(
   return {
     async watch(call) {
       refuseOnLearner(node);
-      const stream = new WatchStream(node, call, limits, pace);
+      const permissions = new WatchPermissions(node, access, call);
+      const stream = new WatchStream(node, call, limits, pace, permissions);
+      const unsubscribe = node.onAuthChange(() => stream.onAuthChange());
       const admitter = limiter && new WatchAdmitter(limiter, stream, call);
-      const serving = serve(stream, call, (request) => watchDenialReason(node, access, call, request), admitter);
+      const serving = serve(stream, call, permissions, admitter);
       try {
         await Promise.race([serving, stream.closed]);
       } finally {
+        unsubscribe();
         stream.close();
       }
       if (!call.isCancelled) return;
@@ -39,16 +42,10 @@ export function watchService(
   };
 }
 
-/**
- * Returns the reason why a watch is denied, in etcd's wording, or undefined if it is permitted. Returns synchronously
- * while auth is disabled.
- */
-type DenialCheck = (request: WatchCreateRequest) => string | undefined | Promise<string | undefined>;
-
 async function serve(
   stream: WatchStream,
   call: StreamCall<WatchRequest, WatchResponse>,
-  checkDenial: DenialCheck,
+  permissions: WatchPermissions,
   admitter: WatchAdmitter | undefined,
 ): Promise<void> {
   for await (const { requestUnion } of call.requests) {
@@ -56,7 +53,7 @@ async function serve(
     if (wait) await wait;
     switch (requestUnion.case) {
       case "createRequest": {
-        const denial = await checkDenial(requestUnion.value);
+        const denial = await permissions.denialReason(requestUnion.value);
         if (admitter) await admitter.create(requestUnion.value, denial);
         else stream.create(requestUnion.value, denial);
         break;

@@ -18,6 +18,7 @@ import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import type { WatchPace } from "./watch-pace.ts";
+import { watchRefusalReason, watchStartKey, type WatchPermissions } from "./watch-permissions.ts";
 import { NO_WATCH, WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
 
 /**
@@ -48,6 +49,7 @@ export class WatchStream {
   readonly #progressTimer: Timer;
   readonly #queue: WatchQueue;
   readonly #pace: WatchPace;
+  readonly #permissions: WatchPermissions;
   readonly #memory: CallMemory | undefined;
   readonly #owner: WatcherOwner = {
     previousValueBytes: (events) => previousValueBytes(this.#node.machine.mvcc, events),
@@ -63,14 +65,22 @@ export class WatchStream {
   };
   #isClosed = false;
   #isNotifyingProgress = false;
+  #isCheckingPermissions = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
-  /** Resolves when the call is canceled. Rejects if sending fails because of a bug. */
+  /** Resolves when the call is canceled. Rejects if the client must log in, or if sending fails because of a bug. */
   readonly closed: Promise<void>;
 
-  constructor(node: Node, call: StreamCall<WatchRequest, WatchResponse>, limits: WatchLimits, pace: WatchPace) {
+  constructor(
+    node: Node,
+    call: StreamCall<WatchRequest, WatchResponse>,
+    limits: WatchLimits,
+    pace: WatchPace,
+    permissions: WatchPermissions,
+  ) {
     this.#node = node;
     this.#pace = pace;
+    this.#permissions = permissions;
     this.#call = call;
     this.#memory = call.consumer?.memory;
     this.#stats = node.stats.watches;
@@ -92,6 +102,7 @@ export class WatchStream {
         this.#settleClosed(error);
       },
       onUnreadable: (queueState) => this.#onUnreadable(queueState),
+      checkPermission: (queueState) => this.#checkPermission(queueState),
     });
     call.beforeMove?.((reason, isWanted) => this.#prepareMove(reason, isWanted).catch(this.#settleClosed));
     const jitterMs = limits.progressIntervalMs * PROGRESS_JITTER * Math.random();
@@ -114,7 +125,8 @@ export class WatchStream {
     const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
     // The watch hub keeps a second copy of the keys, as strings.
     const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length) + (counted?.bytes ?? 0);
-    const watcher = new Watcher(this.#queue, this.#owner, { id, request, bytes, counted });
+    const keys = { key: key.slice(), rangeEnd: request.rangeEnd.slice() };
+    const watcher = new Watcher(this.#queue, this.#owner, { id, request, keys, bytes, counted });
     // Without a start revision, etcd's Go client resumes at the revision in the header of the next response.
     watcher.resumeRevision = Number(request.startRevision) || this.#node.machine.mvcc.currentRevision;
     this.#watchers.set(id, watcher);
@@ -122,8 +134,7 @@ export class WatchStream {
     this.#unsynced.add(watcher);
     this.#queue.push({ watchId: id, created: true });
     const target = {
-      key: key.slice(),
-      rangeEnd: request.rangeEnd.slice(),
+      ...keys,
       noPut: request.filters.includes(FilterType.NOPUT),
       noDelete: request.filters.includes(FilterType.NODELETE),
     };
@@ -168,6 +179,11 @@ export class WatchStream {
     this.#queue.push({ watchId: NO_WATCH });
   }
 
+  /** Cancels the watchers that have lost their permission, even if they get no further event. */
+  onAuthChange(): void {
+    if (!this.#isCheckingPermissions) this.#checkAllPermissions().catch(this.#settleClosed);
+  }
+
   /** Fails the stream because of a bug. */
   fail(error: Error): void {
     this.#settleClosed(error);
@@ -205,13 +221,50 @@ export class WatchStream {
    * etcd's Go client reconnect without end.
    */
   #onUnreadable(queueState: WatcherQueueState): void {
-    const watcher = this.#watchers.get(queueState.id);
-    if (watcher?.queueState !== queueState) return;
-    watcher.handle?.remove();
-    this.#unregister(watcher);
-    this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason: faultStatus.damaged[1] });
+    if (!this.#endWatcher(queueState, faultStatus.damaged[1])) return;
     // A client behind a load balancer reaches another member only on a new connection.
     if (this.#node.config.redirectsClients && followsRedirects(this.#call)) this.#call.origin?.drain?.();
+  }
+
+  /** Ends a watcher and tells its client why. Returns false if it has already ended. */
+  #endWatcher(queueState: WatcherQueueState, cancelReason: string): boolean {
+    const watcher = this.#watchers.get(queueState.id);
+    if (watcher?.queueState !== queueState) return false;
+    watcher.handle?.remove();
+    this.#unregister(watcher);
+    this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason });
+    return true;
+  }
+
+  /** Returns whether the user may still read the watcher's keys. If not, ends the watcher and drops its events. */
+  #checkPermission(queueState: WatcherQueueState): boolean {
+    const { revision } = this.#permissions;
+    if (queueState.permittedAt === revision) return true;
+    const revocation = this.#permissions.findRevocation(queueState.keys);
+    if (!revocation) queueState.permittedAt = revision;
+    else if (revocation.fault === "login-needed") {
+      this.#settleClosed(revocation);
+      this.close();
+    } else {
+      this.#queue.dropEvents(queueState);
+      this.#endWatcher(queueState, watchRefusalReason(revocation));
+    }
+    return !revocation;
+  }
+
+  /** Runs in time slices. Meanwhile the queue checks each watcher whose events it is about to send. */
+  async #checkAllPermissions(): Promise<void> {
+    this.#isCheckingPermissions = true;
+    for (let revision: number | undefined; revision !== this.#permissions.revision;) {
+      ({ revision } = this.#permissions);
+      for (const { queueState, bytes } of this.#watchers.values()) {
+        const wait = this.#pace.beforeStep(RESPONSE_UNITS + keyUnits(bytes - WATCHER_BYTES));
+        if (wait) await wait;
+        if (this.#isClosed) return;
+        if (!queueState.isCancelled) this.#checkPermission(queueState);
+      }
+    }
+    this.#isCheckingPermissions = false;
   }
 
   #onProgressDue(): void {
@@ -283,9 +336,4 @@ export class WatchStream {
     }
     this.#isNotifyingProgress = false;
   }
-}
-
-/** Returns the key at which a watch starts. An empty key stands for the smallest possible key. */
-export function watchStartKey({ key }: WatchCreateRequest): Uint8Array {
-  return key.length === 0 ? Uint8Array.of(0) : key;
 }

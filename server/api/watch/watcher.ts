@@ -1,3 +1,4 @@
+import type { RequestKeyRange } from "../../auth/permission-ranges.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
@@ -22,6 +23,7 @@ export interface WatcherOwner {
 interface WatcherOptions {
   readonly id: bigint;
   readonly request: WatchCreateRequest;
+  readonly keys: RequestKeyRange;
   readonly bytes: number;
   readonly counted: CountedWatch | undefined;
 }
@@ -43,8 +45,8 @@ export class Watcher implements WatchSink {
   /** The watcher's place in the accounts of the policy, if it has one. */
   #counted: CountedWatch | undefined;
 
-  constructor(queue: WatchQueue, owner: WatcherOwner, { id, request, bytes, counted }: WatcherOptions) {
-    this.queueState = createWatcherQueueState(id, request);
+  constructor(queue: WatchQueue, owner: WatcherOwner, { id, request, keys, bytes, counted }: WatcherOptions) {
+    this.queueState = createWatcherQueueState(id, request, keys);
     this.#queue = queue;
     this.bytes = bytes;
     this.#wantsProgress = request.progressNotify;

@@ -1,6 +1,7 @@
 import type { KV, RequestOp, TxnRequest, TxnResponse } from "../../proto/gen/rpc_pb.js";
 import type { Implementation } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
+import { tokenOf } from "../../rpc/token-of.ts";
 import { changedByTxn } from "../keys/changed-keys.ts";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
 import { RangeCache, type PendingRange } from "./range-cache.ts";
@@ -79,7 +80,7 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
 }
 
 function callerToken(call: Origin): string {
-  return call.metadata("token") ?? call.metadata("authorization") ?? "";
+  return tokenOf(call) ?? "";
 }
 
 /** Runs a cache lookup and counts it as a hit or a miss. A `compacted` error from the cache counts as a hit. */

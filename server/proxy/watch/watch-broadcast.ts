@@ -11,20 +11,13 @@ export interface WatchSource {
 /** One upstream watch and the watchers that share it. Its current revision determines which watchers may join. */
 export class WatchBroadcast {
   readonly receivers = new Set<WatchReceiver>();
-  /** The token with which the upstream watch was opened. */
-  readonly token: string | undefined;
   readonly #source: WatchSource;
   #nextRevision: bigint;
   #responseCount = 0;
   #lastHeader: ResponseHeader | undefined;
 
-  constructor(
-    firstReceiver: WatchReceiver,
-    token: string | undefined,
-    open: (broadcast: WatchBroadcast) => WatchSource,
-  ) {
+  constructor(firstReceiver: WatchReceiver, open: (broadcast: WatchBroadcast) => WatchSource) {
     this.#nextRevision = firstReceiver.nextRevision;
-    this.token = token;
     this.receivers.add(firstReceiver);
     this.#source = open(this);
   }

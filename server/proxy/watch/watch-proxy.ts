@@ -12,6 +12,7 @@ import {
 import type { Logger } from "../../ports/logger.ts";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
+import { tokenOf } from "../../rpc/token-of.ts";
 import { byteString } from "../../base/byte-string.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { IdMap } from "../../base/id-map.ts";
@@ -38,10 +39,7 @@ const NO_WATCH_ID = -1n;
 /** The dependencies of the proxy's Watch service. */
 export interface WatchProxyDependencies {
   readonly ranges: WatchRanges;
-  /**
-   * Used to check that a client may read the keys that it watches, because a shared watch may have been opened with
-   * another client's credentials.
-   */
+  /** Used to check a new watcher's token, which may have expired since it opened the watch that the watcher joins. */
   readonly kv: UpstreamKv;
   readonly leader: LeaderWatch;
   readonly logger: Logger;
@@ -145,7 +143,7 @@ class ProxyWatchStream {
       this.#push({ ...notification, watchId: id });
     });
     this.#receivers.set(id, receiver);
-    this.#dependencies.ranges.add(request, receiver, this.#call.metadata("token"));
+    this.#dependencies.ranges.add(request, receiver, tokenOf(this.#call));
   }
 
   #cancel(id: bigint): void {
@@ -178,11 +176,7 @@ class ProxyWatchStream {
     try {
       // Do not pass the stream's own call as the call context. A stream may create any number of watches, and each
       // check would leave a cancellation callback on that call.
-      const token = this.#call.metadata("token");
-      await this.#dependencies.kv.range(
-        rangeRequest,
-        originWith({ token, authorization: this.#call.metadata("authorization") }),
-      );
+      await this.#dependencies.kv.range(rangeRequest, originWith({ token: tokenOf(this.#call) }));
       return undefined;
     } catch (error) {
       if (error instanceof RpcError) return error.message;

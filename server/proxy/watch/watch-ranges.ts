@@ -20,7 +20,7 @@ export interface WatchSink {
   deliver(response: WatchResponse): void;
 }
 
-/** Opens an upstream watch. `token` belongs to the first client that requested the watch. */
+/** Opens an upstream watch. */
 export type OpenWatch = (keys: KeyInterval, token: string | undefined, sink: WatchSink) => WatchSource;
 
 interface Subscription {
@@ -30,7 +30,10 @@ interface Subscription {
   broadcast: WatchBroadcast;
 }
 
-/** Groups the watchers of all clients by key range, and serves them with as few upstream watches as possible. */
+/**
+ * Groups the watchers of all clients by key range and token, and serves them with as few upstream watches as possible.
+ * Only a watch that has a client's own token ends when that client loses its permission.
+ */
 export class WatchRanges {
   readonly #open: OpenWatch;
   readonly #broadcasts = new LargeMap<Set<WatchBroadcast>>();
@@ -54,7 +57,7 @@ export class WatchRanges {
   }
 
   add(keys: KeyInterval, receiver: WatchReceiver, token: string | undefined): void {
-    const range = `${String(keys.key.length)}\n${byteString(keys.key)}${byteString(keys.rangeEnd)}`;
+    const range = `${token ?? ""}\n${String(keys.key.length)}\n${byteString(keys.key)}${byteString(keys.rangeEnd)}`;
     const broadcasts = this.#broadcasts.get(range) ?? new Set<WatchBroadcast>();
     this.#broadcasts.set(range, broadcasts);
     for (const broadcast of broadcasts) {
@@ -62,7 +65,7 @@ export class WatchRanges {
       this.#subscriptions.set(receiver, { range, keys, token, broadcast });
       return;
     }
-    const newBroadcast = new WatchBroadcast(receiver, token, (broadcast) =>
+    const newBroadcast = new WatchBroadcast(receiver, (broadcast) =>
       this.#open(keys, token, {
         get nextRevision() {
           return broadcast.nextRevision;
@@ -93,9 +96,8 @@ export class WatchRanges {
   }
 
   /**
-   * Handles the cluster's cancellation of a watch. Unaffected watchers move to another broadcast. After a compaction,
-   * these are the watchers that need no compacted revision and are ahead of the broadcast. For any other cause, they
-   * are the watchers whose token differs from the broadcast's.
+   * Handles the cluster's cancellation of a watch. After a compaction, the watchers that need no compacted revision and
+   * are ahead of the broadcast move to another one.
    */
   #cancel(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     const { compactRevision } = response;
@@ -104,7 +106,7 @@ export class WatchRanges {
       const subscription = must(this.#subscriptions.get(receiver));
       const isPastCompaction =
         receiver.nextRevision >= compactRevision && receiver.nextRevision > broadcast.nextRevision;
-      if (compactRevision > 0n ? isPastCompaction : subscription.token !== broadcast.token) {
+      if (compactRevision > 0n && isPastCompaction) {
         unaffected.set(receiver, subscription);
         broadcast.receivers.delete(receiver);
       }

@@ -52,7 +52,9 @@ export class WatchReceiver {
   receive(response: WatchResponse): void {
     // Ignore a second "created" response, which arrives if the watcher has moved to a new upstream watch.
     if (response.created && !response.canceled && this.#isCreated) return;
-    this.#isCreated ||= response.created;
+    // A client would take a second one for the response to its next create request.
+    const created = response.created && !this.#isCreated;
+    this.#isCreated ||= created;
     const newEvents = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
     this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
     if (isProgressNotification(response) && !this.#options.progressNotify) return;
@@ -61,7 +63,7 @@ export class WatchReceiver {
       .map((event) => this.#applyPrevKvOption(event));
     if (response.events.length > 0 && events.length === 0 && !response.created && !response.canceled) return;
     this.#lastHeader = response.header;
-    const { header, created, canceled, compactRevision, cancelReason } = response;
+    const { header, canceled, compactRevision, cancelReason } = response;
     this.#notify({ header, created, canceled, compactRevision, cancelReason, events });
   }
 

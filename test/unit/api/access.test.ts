@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { Access, type TokenScheme } from "../../../server/api/access.ts";
 import { login } from "../../../server/api/admin/login.ts";
-import { watchDenialReason } from "../../../server/api/watch/watch-denial-reason.ts";
+import { WatchPermissions } from "../../../server/api/watch/watch-permissions.ts";
 import { ANONYMOUS_CALLER, type Caller } from "../../../server/auth/caller.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
 import { Logins } from "../../../server/replica/logins.ts";
@@ -211,14 +211,14 @@ describe("authorization", () => {
     logins.add("alice", "a.1");
     const request = create(WatchCreateRequestSchema, { key: bytes(key) });
     const call = callWith(token === undefined ? {} : { token });
-    expect(await watchDenialReason(node, accessWith(), call, request)).toBe(reason);
+    expect(await new WatchPermissions(node, accessWith(), call).denialReason(request)).toBe(reason);
   });
 
   test("a watch with a signed token from an earlier auth revision is denied", async () => {
     const access = accessWith(signer({ username: "alice", revision: 1 }));
     const request = create(WatchCreateRequestSchema, { key: bytes("a") });
     const reason = "rpc error: code = InvalidArgument desc = etcdserver: revision of auth store is old";
-    expect(await watchDenialReason(node, access, callWith({ token: "signed" }), request)).toBe(reason);
+    expect(await new WatchPermissions(node, access, callWith({ token: "signed" })).denialReason(request)).toBe(reason);
   });
 });
 

@@ -24,9 +24,11 @@ function countingService() {
     machine: {
       compatibility: COMPATIBILITIES["3.7"],
       mvcc: { currentRevision: 2 },
+      auth: { enforcedRevision: 0 },
     },
     raftStatus: { term: 1 },
     watch: () => handle,
+    onAuthChange: () => () => undefined,
   };
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: PROGRESS_INTERVAL_MS };
   const service = watchService(node as never, { isEnabled: false } as never, limits);

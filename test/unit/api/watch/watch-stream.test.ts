@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { WatchPace } from "../../../../server/api/watch/watch-pace.ts";
 import { WatchStream } from "../../../../server/api/watch/watch-stream.ts";
 import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
+import { DomainError } from "../../../../server/base/domain-error.ts";
 import { Fifo } from "../../../../server/base/fifo.ts";
 import { NodeStats } from "../../../../server/replica/node-stats.ts";
 import { encodeRecord } from "../../../../server/mvcc/record-codec.ts";
@@ -88,13 +89,21 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     send: (response: WatchResponse) => sent.push(response) > watchers,
     drained: () => reading.promise,
   };
+  const permissions = { revision: 0, findRevocation: (): Error | undefined => undefined };
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: 60_000 };
-  const stream = new WatchStream(node as unknown as Node, call as never, limits, new WatchPace(node.clock));
+  const stream = new WatchStream(
+    node as unknown as Node,
+    call as never,
+    limits,
+    new WatchPace(node.clock),
+    permissions as never,
+  );
   for (let index = 0; index < watchers; index++)
     stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify }));
   return {
     clock: node.clock,
     stream,
+    permissions,
     sinks,
     sent,
     state,
@@ -319,6 +328,32 @@ test.each([
     expect(counts.length).toBeLessThanOrEqual(scenario.most);
   },
 );
+
+test("a revocation drops queued events, and the progress notification that covers them", async () => {
+  const { stream, permissions, sinks, sent, read } = watchedStream({ watchers: 2 });
+  await Promise.resolve();
+  for (const sink of sinks) sink.deliver([EVENT], 2, 2);
+  stream.requestProgress();
+  stream.cancel(0n);
+  Object.assign(permissions, { revision: 7, findRevocation: () => new DomainError("permission-denied") });
+  read();
+  await new Promise(setImmediate);
+  const responses = sent.filter(({ created }) => !created);
+  expect(responses.map(({ watchId, events, cancelReason }) => [watchId, events.length, cancelReason])).toEqual([
+    [0n, 0, ""],
+    [1n, 0, "rpc error: code = PermissionDenied desc = etcdserver: permission denied"],
+  ]);
+  stream.close();
+});
+
+test("thousands of revoked watchers are canceled over many event-loop iterations", async () => {
+  const { stream, permissions, state } = watchedStream({ watchers: WATCHERS });
+  Object.assign(permissions, { revision: 7, findRevocation: () => new DomainError("permission-denied") });
+  stream.onAuthChange();
+  expect(state.removed).toBeLessThan(WATCHERS / 4);
+  await expect.poll(() => state.removed).toBe(WATCHERS);
+  stream.close();
+});
 
 test("the watchers of a closed stream are removed over many event-loop iterations, and queue no events in the meantime", async () => {
   const { stream, sinks, state, watchStats } = watchedStream();

@@ -77,12 +77,12 @@ const put = (...revisions: bigint[]) => ({
 test("a watcher moves to a new upstream watch when compaction cancels the watch that it shared with an older watcher", () => {
   const { ranges, watches } = fakeCluster();
   const [historicalWatcher, recentWatcher] = [watcher({ startRevision: 2n }), watcher({ startRevision: 5n })];
-  ranges.add(KEYS, historicalWatcher.receiver, "old");
-  ranges.add(KEYS, recentWatcher.receiver, "recent");
+  ranges.add(KEYS, historicalWatcher.receiver, "token");
+  ranges.add(KEYS, recentWatcher.receiver, "token");
   watches[0]!.send(created(10n));
   watches[0]!.send({ canceled: true, compactRevision: 5n });
   expect(historicalWatcher.notifications.at(-1)).toMatchObject({ canceled: true, compactRevision: 5n });
-  expect(watches[1]).toMatchObject({ token: "recent", sink: { nextRevision: 5n } });
+  expect(watches[1]).toMatchObject({ token: "token", sink: { nextRevision: 5n } });
   watches[1]!.send(created(10n));
   watches[1]!.send(put(5n));
   expect(recentWatcher.notifications.map((notification) => [notification.created, notification.canceled])).toEqual([
@@ -92,13 +92,14 @@ test("a watcher moves to a new upstream watch when compaction cancels the watch 
   expect(recentWatcher.revisions()).toEqual([5n]);
 });
 
-test("a watcher continues with its own token when the token of the shared upstream watch is rejected", () => {
+test("watchers with different tokens share no watch, and a rejected one gets no second creation response", () => {
   const { ranges, watches } = fakeCluster();
   const [first, second] = [watcher(), watcher()];
   ranges.add(KEYS, first.receiver, "expired");
   ranges.add(KEYS, second.receiver, "good");
-  watches[0]!.send(created(10n));
+  for (const watch of watches) watch.send(created(10n));
   watches[0]!.send({ created: true, canceled: true, cancelReason: "invalid auth token" });
+  expect(first.notifications.map((notification) => notification.created)).toEqual([true, false]);
   expect([first, second].map(({ notifications }) => notifications.at(-1)?.canceled)).toEqual([true, false]);
   expect(watches[1]).toMatchObject({ token: "good", sink: { nextRevision: 11n } });
 });
@@ -226,8 +227,8 @@ test("a watcher does not join a watch that starts at a later revision, regardles
 test("different ranges get separate watches, even if their key and range end concatenate to the same bytes", () => {
   const { ranges, watches } = fakeCluster();
   ranges.add({ key: bytes("a"), rangeEnd: bytes("bc") }, watcher().receiver, undefined);
-  ranges.add({ key: bytes("ab"), rangeEnd: bytes("c") }, watcher().receiver, "token");
-  expect(watches.map(({ token }) => token)).toEqual([undefined, "token"]);
+  ranges.add({ key: bytes("ab"), rangeEnd: bytes("c") }, watcher().receiver, undefined);
+  expect(watches).toHaveLength(2);
 });
 
 test("each watcher gets every event from its start revision exactly once, despite joins, removals, delays and reconnects", () => {
