@@ -247,8 +247,7 @@ export class Consensus implements Log {
     this.#ticker.cancel();
     this.#fastElection.stop();
     this.#standbyGuard.stop();
-    await this.#network.close();
-    await this.#loop.stop();
+    await Promise.all([this.#network.close(), this.#loop.stop()]);
   }
 
   close(): Promise<void> {

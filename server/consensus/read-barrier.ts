@@ -53,6 +53,7 @@ export class ReadBarrier {
   #retryTimer: Timer | undefined;
   #startedMs = 0;
   #isScheduled = false;
+  #failure: Fault | undefined;
 
   constructor(options: {
     readonly requestReadIndex: RequestReadIndex;
@@ -73,6 +74,7 @@ export class ReadBarrier {
 
   /** Resolves when a read of the state machine is linearizable as of this call. */
   wait(redirection?: Redirection): Promise<void> {
+    if (this.#failure !== undefined) return Promise.reject(new DomainError(this.#failure));
     const readers = this.#waiting.length + (this.#inFlight?.length ?? 0) + this.#confirmedReaders;
     if (readers >= MAX_READERS) return Promise.reject(new DomainError("too-many-requests"));
     return new Promise<void>((resolve, reject) => {
@@ -130,7 +132,9 @@ export class ReadBarrier {
     }
   }
 
+  /** Rejects all waiting and future reads with the fault. */
   fail(fault: Fault): void {
+    this.#failure = fault;
     if (this.#inFlight) this.#failBatch(fault);
     const waiting = this.#waiting;
     this.#waiting = [];

@@ -11,7 +11,6 @@ import { collectDropped } from "../host/v8/major-collection.ts";
 import { freeBytes } from "../host/disk/free-space.ts";
 import { measuredDisk } from "../host/disk/measured-disk.ts";
 import { nodeDisk } from "../host/disk/node-disk.ts";
-import { watchFolders } from "../host/disk/folder-watch.ts";
 import { diskWithReserve, ReservedSpace } from "../host/disk/reserved-space.ts";
 import { unsyncedDisk } from "../host/disk/unsynced-disk.ts";
 import { BootstrapError, type MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
@@ -30,6 +29,7 @@ import type { PodAddresses } from "../transport/pod-addresses.ts";
 import { earlyPeers } from "./listeners/early-peers.ts";
 import { bootstrapConfig } from "./bootstrap-config.ts";
 import type { PeerServer } from "./listeners/peer-server.ts";
+import { LossWatch } from "./loss-watch.ts";
 import { nodeConfig } from "./node-config.ts";
 import { RemovedError } from "./removed-error.ts";
 import { peerServerName, withServerName } from "./listeners/peer-server-name.ts";
@@ -79,7 +79,8 @@ export async function startMember({
   onVersion,
   supervision,
 }: MemberOptions): Promise<Node> {
-  const onFatal = (error: unknown): void => exit(verifier.beforeExit(error));
+  let lossWatch: LossWatch | undefined;
+  const onFatal = (error: unknown): void => (lossWatch?.absorb(error) ? undefined : exit(verifier.beforeExit(error)));
   const clock = memberClock;
   const folder = resolveDataFolder(providedConfig);
   const { config, serverName, sameUrls } = await resolveConfig(providedConfig, folder, logger);
@@ -136,11 +137,15 @@ export async function startMember({
     },
   );
   await verifier.start(node.replica);
-  const advice = swappedDataAdvice(node.machine.membership.members, node.selfId, settings.localPeerUrls);
-  if (advice !== undefined) logger.error(advice);
+  warnOfSwappedData(node, settings.localPeerUrls, logger);
   reservedSpace.reserve();
-  await watchFolders([folder.member, folder.wal], logger);
+  lossWatch = new LossWatch({ folder, node, logger, onLoss: (damage) => verifier.onLoss(damage) });
   return node;
+}
+
+function warnOfSwappedData(node: Node, localPeerUrls: readonly string[], logger: Logger): void {
+  const advice = swappedDataAdvice(node.machine.membership.members, node.selfId, localPeerUrls);
+  if (advice !== undefined) logger.error(advice);
 }
 
 /** Tests set this variable, so that the store reopens its database several times in minutes. */

@@ -1,4 +1,4 @@
-import { hexId, NO_NODE, type NodeId } from "../base/ids.ts";
+import { NO_NODE, type NodeId } from "../base/ids.ts";
 import type { Caller } from "../auth/caller.ts";
 import type { ConfOutcome } from "../apply/outcome.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
@@ -22,6 +22,7 @@ import { MemberChanges } from "../replica/members/member-changes.ts";
 import { MemberPublisher } from "../replica/members/member-publisher.ts";
 import { MemberService } from "../replica/members/member-service.ts";
 import { Node } from "./node.ts";
+import { logConfChange, logLeader } from "./raft-log-lines.ts";
 import { logStart } from "./log-start.ts";
 import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { DivergedHistoryError } from "../replica/integrity/diverged-history-error.ts";
@@ -178,6 +179,8 @@ export class NodeRuntime {
       published: this.#publisher.published,
       checkCorruption: () => this.#corruptionCheck.runInitialCheck(),
       transferAway: () => this.#leaderTransfer.transferAway(2 * this.#requests.electionTimeoutMs).catch(() => false),
+      isStopping: () => this.#isStopping,
+      leaveRaft: () => void this.#leaveRaft().catch(this.#dependencies.onFatal),
       stop: () => this.#stop(),
     });
   }
@@ -367,12 +370,7 @@ export class NodeRuntime {
     const { leader } = this.#leadership;
     this.#recovered.removalMarker.onLeader(leader);
     if (leader !== NO_NODE) this.#requests.readBarrier.onLeaderChanged();
-    this.#dependencies.logger.info(leader === NO_NODE ? "lost leader" : "elected leader", {
-      "local-member-id": hexId(this.#recovered.selfId),
-      leader: hexId(leader),
-      previous: hexId(previous),
-      term: this.#log.status.term,
-    });
+    logLeader(this.#dependencies.logger, this.#recovered.selfId, { leader, previous, term: this.#log.status.term });
   }
 
   #onConfOutcome(outcome: ConfOutcome, change: ConfChange | ConfChangeV2): void {
@@ -381,13 +379,7 @@ export class NodeRuntime {
     this.#log.applyConfChange(outcome.effective);
     this.#effects.onApplyEvents(outcome.applyEvents);
     this.#memberChanges.onApplied(outcome, change, replica.confState.votersOutgoing.length > 0);
-    this.#dependencies.logger.info("applied a configuration change through raft", {
-      index: outcome.index,
-      voters: replica.confState.voters.map(hexId),
-      "voters-outgoing": replica.confState.votersOutgoing.map(hexId),
-      learners: replica.confState.learners.map(hexId),
-      ...(outcome.fault !== undefined && { refused: outcome.fault }),
-    });
+    logConfChange(this.#dependencies.logger, outcome, replica.confState);
   }
 
   #onSelfRemoved(advice?: string): void {
@@ -408,7 +400,7 @@ export class NodeRuntime {
     this.#state.applied.fail("stopped");
   }
 
-  async #stop(): Promise<void> {
+  #leaveRaft(): Promise<void> {
     this.#isStopping = true;
     this.#leadership.confirmation.stop();
     this.#publisher.stop();
@@ -418,7 +410,11 @@ export class NodeRuntime {
     this.#corruptionCheck.stop();
     this.#autoCompactor?.stop();
     this.#failPendingRequests();
-    await this.#log.stop();
+    return this.#log.stop();
+  }
+
+  async #stop(): Promise<void> {
+    await this.#leaveRaft();
     await Promise.all([this.#recovered.removalMarker.stop(), this.#recovered.divergence.stop()]);
     this.#failureCheck.stop();
     await this.#applyQueue.pauseWhenIdle();

@@ -1,4 +1,4 @@
-import type { ClusterId, Index, NodeId, Revision, Term } from "../base/ids.ts";
+import { NO_NODE, type ClusterId, type Index, type NodeId, type Revision, type Term } from "../base/ids.ts";
 import type { Caller } from "../auth/caller.ts";
 import { operationOf } from "../apply/operation.ts";
 import type { Outcome } from "../apply/outcome.ts";
@@ -33,6 +33,7 @@ import type { ReadBarrier } from "../consensus/read-barrier.ts";
 import type { Replica } from "../data-dir/replica.ts";
 import type { SnapshotReader } from "../replica/snapshots/snapshot-slots.ts";
 import type { SnapshotSource, TakenSnapshot } from "../replica/snapshots/snapshot-source.ts";
+import type { StoreFlusher } from "../replica/store/store-flusher.ts";
 import type { HeldReads, StoreReader } from "../replica/store/store-reader.ts";
 import type { WatchSink } from "../replica/store/watch-sink.ts";
 import type { WatchHandle, Watchers } from "../replica/store/watchers.ts";
@@ -58,6 +59,7 @@ export interface NodeComponents {
   readonly impairment: Impairment;
   readonly readBarrier: ReadBarrier;
   readonly reader: StoreReader;
+  readonly flusher: StoreFlusher;
   readonly watchers: Watchers;
   readonly leases: LeaseRequests;
   readonly leaseExpiry: LeaseExpiry;
@@ -81,12 +83,15 @@ export interface NodeComponents {
   readonly published: Promise<void>;
   readonly checkCorruption: () => Promise<void>;
   readonly transferAway: () => Promise<boolean>;
+  readonly isStopping: () => boolean;
+  readonly leaveRaft: () => void;
   readonly stop: () => Promise<void>;
 }
 
 /** The facade through which the API services use a member. It is the only path from an RPC to the replicated state. */
 export class Node {
   readonly #components: NodeComponents;
+  #isHalted = false;
 
   constructor(components: NodeComponents) {
     this.#components = components;
@@ -158,7 +163,8 @@ export class Node {
   }
 
   get raftStatus(): RaftStatus {
-    return this.#components.raftStatus();
+    const status = this.#components.raftStatus();
+    return this.#isHalted ? { ...status, leader: NO_NODE } : status;
   }
 
   get lastEntry(): Log["lastEntry"] {
@@ -298,8 +304,32 @@ export class Node {
     await this.#components.transferAway();
   }
 
+  /** Whether this member has left Raft, or is about to: after a stop, a halt or its removal. */
+  get isStopping(): boolean {
+    return this.#components.isStopping();
+  }
+
+  /**
+   * Takes a member that has lost its files out of Raft for good. It then acknowledges nothing, to clients or to peers,
+   * and serves only its own state. A later `stop` leaves the files alone, because their paths may lead to other data.
+   */
+  halt(): void {
+    const { flusher, leaveRaft, leadership, impairment, clock } = this.#components;
+    this.#isHalted = true;
+    flusher.outliveFailure();
+    leaveRaft();
+    leadership.update(NO_NODE, false, clock.monotonicMs(), this.raftStatus.term);
+    if (!this.isHaltedAlone) impairment.update("no-leader", 0, true);
+  }
+
+  /** Whether this member has halted as the only voter, so that its state is the last that its cluster will have. */
+  get isHaltedAlone(): boolean {
+    const { voters, votersOutgoing } = this.replica.confState;
+    return this.#isHalted && [...voters, ...votersOutgoing].every((id) => id === this.selfId);
+  }
+
   /** Stops the member. Resolves once everything is flushed and closed. */
   stop(): Promise<void> {
-    return this.#components.stop();
+    return this.#isHalted ? Promise.resolve() : this.#components.stop();
   }
 }

@@ -1,11 +1,18 @@
+import { create } from "@bufbuild/protobuf";
+import { simpleToken } from "../../auth/simple-tokens.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Node } from "../../node/node.ts";
 import type { PasswordHasher } from "../../ports/password-hasher.ts";
-import type { AuthenticateRequest, AuthenticateResponse } from "../../proto/gen/rpc_pb.js";
+import {
+  AuthenticateResponseSchema,
+  type AuthenticateRequest,
+  type AuthenticateResponse,
+} from "../../proto/gen/rpc_pb.js";
 import type { CallContext } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
+import { headerOf } from "../header.ts";
 import { writeAs } from "../write.ts";
 
 /**
@@ -32,13 +39,14 @@ export async function login(
   call: CallContext,
 ): Promise<AuthenticateResponse> {
   const { node, access } = options;
+  if (node.isHaltedAlone) return logInLocally(options, name, password, call);
   await awaitConsistency(node, consistencyLevels["/etcdserverpb.Auth/Authenticate"], call);
   for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
     const revision = await verifyPassword(options, name, password, call);
     checkCanIssueTokens(access);
-    const simpleToken = access.tokens.kind === "simple" ? options.newTokenPrefix() : "";
+    const prefix = access.tokens.kind === "simple" ? options.newTokenPrefix() : "";
     // A login needs no credentials, because the client's existing token may have become invalid.
-    const command = { authenticate: { name, simpleToken } };
+    const command = { authenticate: { name, simpleToken: prefix } };
     const response = await writeAs<AuthenticateResponse>(node, undefined, call, command);
     if (revision !== node.machine.auth.revision) continue;
     const { tokens } = access;
@@ -46,6 +54,25 @@ export async function login(
     return response;
   }
   throw new DomainError("auth-old-revision");
+}
+
+/** Lets an administrator save the snapshot of a sole voter that has no log. No member can change its users any more. */
+async function logInLocally(
+  options: LoginOptions,
+  name: string,
+  password: string,
+  call: CallContext,
+): Promise<AuthenticateResponse> {
+  const { node, access } = options;
+  const revision = await verifyPassword(options, name, password, call);
+  checkCanIssueTokens(access);
+  const { tokens } = access;
+  const token =
+    tokens.kind === "signed"
+      ? await tokens.signer.sign({ username: name, revision })
+      : simpleToken(options.newTokenPrefix(), node.raftStatus.appliedIndex);
+  if (tokens.kind === "simple") node.logins.add(name, token);
+  return create(AuthenticateResponseSchema, { header: headerOf(node), token });
 }
 
 /** Verifies a password, and returns the revision of the auth store at which it was correct. */

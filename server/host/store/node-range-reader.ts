@@ -54,6 +54,12 @@ export class NodeRangeReader implements RangeReader {
     }
   }
 
+  /** Opens a file before its first read, so that it stays readable if its folder is removed. */
+  async hold(path: string): Promise<void> {
+    // A read repeats the attempt, and reports its failure.
+    if (!this.#descriptors.has(path)) await this.#open(path).catch(() => undefined);
+  }
+
   async closeFile(path: string): Promise<void> {
     const descriptor = this.#descriptors.get(path);
     if (typeof descriptor !== "number") return;

@@ -1,4 +1,7 @@
+import { join } from "node:path";
 import type { RowStore, Store } from "../../backend/store.ts";
+import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
+import type { Disk } from "../../ports/disk.ts";
 import { DEFAULT_VALUE_FILE_LIMITS } from "../../value-files/value-file-options.ts";
 import { openValueFileStore } from "../../value-files/value-file-store.ts";
 import { freeBytes } from "../disk/free-space.ts";
@@ -23,21 +26,37 @@ export async function openDiskStore(folder: string, options: DiskStoreOptions = 
 }
 
 /** Completes a store whose rows are open. The result owns them. */
-export function withValueFiles(
+export async function withValueFiles(
   rows: RowStore,
   folder: string,
   { writesValueFiles = false, member }: DiskStoreOptions = {},
 ): Promise<Store> {
   const cachedPointers = Math.min(DEFAULT_VALUE_FILE_LIMITS.cachedPointers, machineMemoryBytes() / MEMORY_PER_POINTER);
-  return openValueFileStore(rows, {
+  const rangeReader = new NodeRangeReader({ usesThread: member !== undefined });
+  const store = await openValueFileStore(rows, {
     folder,
-    disk: member ? diskWithReserve(nodeDisk, member.reservedSpace) : nodeDisk,
-    rangeReader: new NodeRangeReader({ usesThread: member !== undefined }),
+    disk: member ? diskWithReserve(holdingDisk(rangeReader), member.reservedSpace) : nodeDisk,
+    rangeReader,
     freeBytes: () => freeBytes(folder),
     limits: { ...DEFAULT_VALUE_FILE_LIMITS, cachedPointers },
     writesValueFiles,
     onFailure: member?.onUnreadable,
   });
+  for (const name of member ? await nodeDisk.list(folder) : [])
+    if (name.endsWith(VALUE_FILE_SUFFIX)) await rangeReader.hold(join(folder, name));
+  return store;
+}
+
+/** Returns a disk that has the reader hold each new file. A member that loses its folder can then still save a snapshot. */
+function holdingDisk(reader: NodeRangeReader): Disk {
+  return {
+    ...nodeDisk,
+    async open(path, mode) {
+      const file = await nodeDisk.open(path, mode);
+      if (mode === "write") await reader.hold(path);
+      return file;
+    },
+  };
 }
 
 /**

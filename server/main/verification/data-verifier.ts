@@ -69,6 +69,7 @@ export class DataVerifier implements KnownDamage {
   #savedMs = 0;
   #verifiedBytes = 0;
   #passes = 0;
+  #hasLostFiles = false;
   #lastDamagedRevision: Revision = 0;
   /** The files whose findings wait for their keys. */
   readonly #reporting = new Set<string>();
@@ -127,12 +128,21 @@ export class DataVerifier implements KnownDamage {
     this.#interrupt();
   }
 
+  /** Ends the verification of a member that has lost its files. That finding stays, and confirms every request. */
+  onLoss(damage: Damage): void {
+    this.stop();
+    this.#hasLostFiles = true;
+    this.#requested = undefined;
+    this.#found.add(damage);
+  }
+
   /**
    * Begins a complete, urgent pass. Repeating the last request changes nothing, unless its pass has failed. Returns
    * false if no member is running.
    */
   request(request: string): boolean {
-    if (!this.#replica) return false;
+    if (this.#hasLostFiles) this.#requested = { request, state: "Damaged", verifiedBytes: 0 };
+    if (!this.#replica) return this.#hasLostFiles;
     if (this.#requested?.request === request && this.#requested.state !== "Failed") return true;
     this.#requested = { request, state: "Running", verifiedBytes: 0 };
     this.#interrupt();

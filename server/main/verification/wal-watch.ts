@@ -20,6 +20,11 @@ export class WalWatch {
     return (await this.#check()).length === 0 ? [] : this.#check();
   }
 
+  /** Reports only the loss of the segment that is being written. */
+  async findLostTail(): Promise<Damage | undefined> {
+    return (await this.findLostFiles()).find(({ file }) => file !== this.#folder);
+  }
+
   async #check(): Promise<readonly Damage[]> {
     const segments = parseSegmentNames(await nodeDisk.list(this.#folder));
     const newest = segments.at(-1);

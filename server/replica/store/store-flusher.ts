@@ -29,6 +29,8 @@ export class StoreFlusher {
   #timer: Timer | undefined;
   #running: Promise<unknown> | undefined;
   #isStopped = false;
+  #outlivesFailure = false;
+  #failure: { readonly error: unknown } | undefined;
   #flushedRevision: Revision;
   #flushedPosition: AppliedPosition | undefined;
   #flushedTotals: RecordTotals = { rows: 0, bytes: 0 };
@@ -92,7 +94,7 @@ export class StoreFlusher {
    * Flushes everything that was applied before this call, and resolves with the position that the store has reached.
    */
   flush(): Promise<AppliedPosition> {
-    return this.flushAndRun((position) => position);
+    return this.#flushAndRun((position) => position);
   }
 
   /**
@@ -109,13 +111,32 @@ export class StoreFlusher {
    * the store at exactly the flushed position.
    */
   async flushAndRun<T>(onFlushed: (position: AppliedPosition) => T): Promise<T> {
+    try {
+      return await this.#flushAndRun(onFlushed);
+    } catch (error) {
+      if (!this.#outlivesFailure || !this.#flushedPosition) throw error;
+      return onFlushed(this.#flushedPosition);
+    }
+  }
+
+  /**
+   * Call it if the store's files are lost. After a failed flush, `flushAndRun` then uses the last position that the store
+   * has reached, so that a snapshot can still save everything up to there.
+   */
+  outliveFailure(): void {
+    this.#outlivesFailure = true;
+  }
+
+  async #flushAndRun<T>(onFlushed: (position: AppliedPosition) => T): Promise<T> {
     while (this.#running) await this.#running;
+    if (this.#failure) throw this.#failure.error;
     const writing = this.#write().then(onFlushed);
     this.#running = writing;
     try {
       return await writing;
     } catch (error) {
       // A failed flush is fatal, even if a client's request triggered it.
+      this.#failure = { error };
       this.#onFailure(error);
       throw error;
     } finally {

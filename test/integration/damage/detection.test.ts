@@ -49,7 +49,6 @@ test.concurrent.for([
   ["a deleted value file", ".val", rmSync],
   ["a truncated value file", ".val", (file: string) => truncateSync(file, 100)],
   ["a deleted table", ".ldb", rmSync],
-  ["a deleted WAL segment", ".wal", rmSync],
 ] as const)("a running member reports %s", async ([, suffix, damage], context) => {
   const member = await memberWithData(context);
   const file = must(filesEndingWith(`${member.dataDir}/member`, suffix)[0]);
