@@ -47,6 +47,11 @@ export class FailedEntries {
     return this.#indexes;
   }
 
+  /** Whether an entry is so old that the list may have dropped it. */
+  mayHaveDropped(index: Index): boolean {
+    return this.#indexes.length >= MAX_ENTRIES && this.#indexes.every((kept) => kept > index);
+  }
+
   add(index: Index): void {
     this.#indexes = [...this.#indexes, index].slice(-MAX_ENTRIES);
     const row = new Uint8Array(this.#indexes.length * INDEX_BYTES);

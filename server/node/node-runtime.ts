@@ -30,6 +30,7 @@ import { createPeerRequestHandlers } from "../replica/peer-request-handlers.ts";
 import type { RequestContext } from "../replica/proposals.ts";
 import { encodeCommand, type Command } from "../replica/command.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
+import { readStoreIdentity } from "../data-dir/safeguards/identity-marker.ts";
 import { confStateAfter } from "../raft/change-members.ts";
 import { makeRequestComponents, type RequestComponents } from "./request-components.ts";
 import { SnapshotTransfer } from "../replica/snapshots/snapshot-transfer.ts";
@@ -230,9 +231,10 @@ export class NodeRuntime {
 
   #makeFailureCheck(): ApplyFailureCheck {
     const { selfId, replica } = this.#recovered;
-    const { clock, logger, onFatal: onFailure } = this.#dependencies;
+    const { disk, clock, logger, onFatal: onFailure } = this.#dependencies;
     const { flusher } = this.#state;
-    return new ApplyFailureCheck({ selfId, replica, flusher, clock, logger, onFailure, calls: this.#calls });
+    const bornAt = async (): Promise<number> => (await readStoreIdentity(disk, replica.storeFolder))?.bornAt ?? 0;
+    return new ApplyFailureCheck({ selfId, replica, bornAt, flusher, clock, logger, onFailure, calls: this.#calls });
   }
 
   #makeApplyQueue(): ApplyQueue {

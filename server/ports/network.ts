@@ -91,9 +91,9 @@ export type BatchedRenewal = number | "expired" | "left-out";
 
 /**
  * The result of applying a log entry on a member. "pending" means that the member has not reached the entry or cannot
- * be queried.
+ * be queried. "unknown" means that it has passed the entry without a record of the result.
  */
-export type EntryOutcome = "applied" | "failed" | "pending";
+export type EntryOutcome = "applied" | "failed" | "pending" | "unknown";
 
 export interface PeerVersion {
   readonly etcdserver: string;

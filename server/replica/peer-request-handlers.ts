@@ -51,7 +51,7 @@ export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): 
       await options.changes().promote(id, context);
       return currentMembers(options);
     },
-    entryOutcome: async (index) => options.failureCheck.reportOutcome(index),
+    entryOutcome: (index) => options.failureCheck.reportOutcome(index),
     record: (revision) => options.records.readForPeer(revision),
     async hashKv(revision) {
       const { mvcc } = replica.machine;

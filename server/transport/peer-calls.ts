@@ -220,7 +220,7 @@ function missingPathFault({ status }: PeerResponse): DomainError | undefined {
 }
 
 function parseEntryOutcome(text: string): EntryOutcome {
-  if (text === "applied" || text === "failed" || text === "pending") return text;
+  if (text === "applied" || text === "failed" || text === "pending" || text === "unknown") return text;
   throw new SyntaxError(`"${text.slice(0, 20)}" is not a valid entry outcome`);
 }
 

@@ -20,6 +20,8 @@ export class DivergenceError extends Error {
 export interface ApplyFailureCheckOptions {
   readonly selfId: NodeId;
   readonly replica: Replica;
+  /** Returns the index of the snapshot with which the current store began, or 0. A snapshot lists no skipped entries. */
+  readonly bornAt: () => Promise<Index>;
   readonly flusher: StoreFlusher;
   readonly calls: PeerCalls;
   readonly clock: Clock;
@@ -49,10 +51,14 @@ export class ApplyFailureCheck {
    * member. If this member applied the entry, the members disagree, so this member also checks its own outcome against
    * the majority.
    */
-  reportOutcome(index: Index): EntryOutcome {
-    const { consistentIndex, failedEntries } = this.#options.replica.machine;
+  async reportOutcome(index: Index): Promise<EntryOutcome> {
+    const { replica } = this.#options;
+    const { machine } = replica;
+    const bornAt = await this.#options.bornAt();
+    const { consistentIndex, failedEntries } = machine;
     if (this.#failingIndex === index || failedEntries.list.includes(index)) return "failed";
-    if (index > consistentIndex) return "pending";
+    if (index > consistentIndex || replica.machine !== machine) return "pending";
+    if (index <= bornAt || failedEntries.mayHaveDropped(index)) return "unknown";
     if (!this.#disputedIndexes.has(index)) {
       this.#disputedIndexes.add(index);
       this.#verifyApplied(index).catch(this.#options.onFailure);
@@ -75,8 +81,9 @@ export class ApplyFailureCheck {
     const majority = await this.#majorityOutcome(index, "failed");
     this.#failingIndex = undefined;
     if (majority === "failed") return;
+    const others = majority === "applied" ? "the other members applied" : "too few members know whether they skipped";
     throw new DivergenceError(
-      `the other members applied entry ${String(index)}, but this member failed to apply it and wrote none ` +
+      `${others} entry ${String(index)}, but this member failed to apply it and wrote none ` +
         "of it. Restart the member. If it exits at this entry again, replace it",
       { cause },
     );
@@ -87,9 +94,11 @@ export class ApplyFailureCheck {
   }
 
   async #verifyApplied(index: Index): Promise<void> {
-    if ((await this.#majorityOutcome(index, "applied")) === "applied") return;
     const { replica, flusher } = this.#options;
-    replica.machine.failedEntries.recordDivergence(index);
+    const { machine } = replica;
+    // A snapshot replaces the effect of the entry with the leader's.
+    if ((await this.#majorityOutcome(index, "applied")) !== "failed" || replica.machine !== machine) return;
+    machine.failedEntries.recordDivergence(index);
     await flusher.flush();
     throw new DivergenceError(
       `a majority of members failed to apply entry ${String(index)}, but this member applied it, so its data ` +
@@ -99,7 +108,8 @@ export class ApplyFailureCheck {
 
   /**
    * Polls the voters until a majority has the same outcome for the entry, and returns that outcome. A tie counts as
-   * "applied", because applying an entry is preferable to skipping it.
+   * "applied", because applying an entry is preferable to skipping it. The outcome is "unknown" once so many voters
+   * cannot know theirs that no majority can report a failure.
    */
   async #majorityOutcome(index: Index, localOutcome: EntryOutcome): Promise<EntryOutcome> {
     const { replica, clock } = this.#options;
@@ -110,6 +120,7 @@ export class ApplyFailureCheck {
       const count = (expected: EntryOutcome): number => outcomes.filter((outcome) => outcome === expected).length;
       if (2 * count("failed") > voters.length) return "failed";
       if (2 * count("applied") >= voters.length && voters.length > 0) return "applied";
+      if (2 * (count("applied") + count("unknown")) >= voters.length && voters.length > 0) return "unknown";
       await pause(clock, RETRY_MS);
     }
   }

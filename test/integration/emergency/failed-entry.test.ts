@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { ENTRY_PREFIX } from "../../../server/transport/peer-paths.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { Cluster } from "../../support/members/cluster.ts";
+import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
@@ -10,7 +11,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
  * Starts three members with an injected bug that makes a put of "poison" fail to apply. The bug affects the named
  * member, or all members if none is named.
  */
-async function clusterWithBug(member?: string): Promise<Cluster> {
+async function clusterWithBug(member?: string, flags: readonly string[] = []): Promise<Cluster> {
   const { command, ...binary } = serverBinary("source");
   const preloadUrl = `file://${join(repositoryRoot, "test/support/members/planted-failure.ts")}`;
   const [node, ...rest] = command;
@@ -18,6 +19,7 @@ async function clusterWithBug(member?: string): Promise<Cluster> {
   const cluster = await Cluster.create({
     binary: { ...binary, command: [node, "--import", memberPreloadUrl, ...rest] },
     size: 3,
+    flags,
   });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
@@ -56,4 +58,22 @@ test("the only member that fails to apply an entry exits, and exits again after 
   faultyMember.start();
   await faultyMember.ended();
   expect(faultyMember.lastLog()).toMatch(/the other members applied entry \d+/);
+});
+
+test("a member that has skipped an entry and then got a snapshot says that it cannot know its outcome", async () => {
+  const cluster = await clusterWithBug(undefined, ["--snapshot-count=10", "--snapshot-catchup-entries=5"]);
+  const [first, second] = [cluster.member(0), cluster.member(1)];
+  await expect(first.client.put("poison", "1")).rejects.toThrow("cannot be applied");
+  const index = /\d+/.exec((await first.client.status()).errors.join())?.[0];
+  const outcome = async ({ peerUrl }: ClusterMember): Promise<string> =>
+    (await fetch(`${peerUrl}${ENTRY_PREFIX}${index}`)).text();
+  await second.stop();
+  for (let count = 0; count < 50; count++) await first.client.put("b", "2", 20_000);
+  second.start();
+  await second.logged("applied snapshot");
+  expect([await outcome(first), await outcome(second)]).toEqual(["failed", "unknown"]);
+  await second.stop();
+  second.start();
+  await second.ready();
+  expect(await outcome(second)).toBe("unknown");
 });

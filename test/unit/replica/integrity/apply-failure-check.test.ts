@@ -32,6 +32,7 @@ function setUp(...peerResponses: readonly (readonly EntryOutcome[])[]) {
   replica.machine.membership.member = (id) => ({ peerUrls: [String(id - 2n)] }) as never;
   const failureCheck = new ApplyFailureCheck({
     selfId: 1n,
+    bornAt: async () => 0,
     replica,
     logger,
     calls,
@@ -40,7 +41,7 @@ function setUp(...peerResponses: readonly (readonly EntryOutcome[])[]) {
     clock: { after: (_: number, task: () => void) => void setImmediate(task) } as never,
     onFailure: (error) => failures.push(error),
   });
-  return { subject: failureCheck, machine, failures };
+  return { subject: failureCheck, machine, replica, failures };
 }
 
 test.each<[string, readonly (readonly EntryOutcome[])[], "skipped" | "diverged"]>([
@@ -49,6 +50,12 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "skipped" | "diverged"]
   ["one of two members diverges if the other applied it", [["applied"]], "diverged"],
   ["one of three members skips it if another fails later", [["pending", "pending", "failed"], ["pending"]], "skipped"],
   ["one of three members diverges if both others applied it", [["applied"], ["pending", "applied"]], "diverged"],
+  [
+    "one of three members skips it if one peer cannot know and one failed",
+    [["unknown"], ["pending", "failed"]],
+    "skipped",
+  ],
+  ["one of three members exits if no peer can know", [["unknown"], ["unknown"]], "diverged"],
   [
     "one of three members skips it if one peer applied it and one failed",
     [["applied"], ["pending", "failed"]],
@@ -64,8 +71,8 @@ test.each<[string, readonly (readonly EntryOutcome[])[], "skipped" | "diverged"]
 test("a member exits if it applied an entry that failed on the majority, and records the divergence for its next start", async () => {
   const { subject: failureCheck, machine, failures } = setUp(["failed"], ["failed"]);
   for (const value of ["1", "2"]) machine.put("a", value);
-  expect(failureCheck.reportOutcome(3)).toBe("pending");
-  expect(failureCheck.reportOutcome(2)).toBe("applied");
+  expect(await failureCheck.reportOutcome(3)).toBe("pending");
+  expect(await failureCheck.reportOutcome(2)).toBe("applied");
   await expect.poll(() => failures).toHaveLength(1);
   expect(failures[0]).toBeInstanceOf(DivergenceError);
   expect(machine.restarted().machine.failedEntries.divergedAt).toBe(2);
@@ -74,7 +81,7 @@ test("a member exits if it applied an entry that failed on the majority, and rec
 test("a member keeps running if the entry failed only on a minority", async () => {
   const { subject: failureCheck, machine, failures } = setUp(["failed"], ["applied"]);
   machine.put("a", "1");
-  expect(failureCheck.reportOutcome(1)).toBe("applied");
+  expect(await failureCheck.reportOutcome(1)).toBe("applied");
   await new Promise((resolve) => {
     setTimeout(resolve, 20);
   });
@@ -86,4 +93,21 @@ test("a member that stops while the peers are undecided neither skips the entry 
   const confirmation = failureCheck.confirmSkip(7, new Error("a bug"));
   failureCheck.stop();
   await expect(confirmation).rejects.toMatchObject({ fault: "stopped" });
+});
+
+test("a member cannot know the outcome of an entry that is older than its full list of skipped entries", async () => {
+  const { subject: failureCheck, machine } = setUp(["applied"], ["applied"]);
+  for (let index = 1; index <= 70; index++) machine.put("a", "1");
+  for (let index = 2; index <= 66; index++) machine.machine.failedEntries.add(index);
+  const outcomes = await Promise.all([2, 3, 67].map((index) => failureCheck.reportOutcome(index)));
+  expect(outcomes).toEqual(["unknown", "failed", "applied"]);
+});
+
+test("a member records no divergence in a snapshot that has replaced its data meanwhile", async () => {
+  const { subject: failureCheck, machine, replica, failures } = setUp(["pending", "failed"], ["pending", "failed"]);
+  machine.put("a", "1");
+  expect(await failureCheck.reportOutcome(1)).toBe("applied");
+  replica.machine = Object.assign(new TestMachine().machine, { membership: replica.machine.membership });
+  for (let iteration = 0; iteration < 5; iteration++) await new Promise(setImmediate);
+  expect([failures, replica.machine.failedEntries.divergedAt]).toEqual([[], undefined]);
 });
