@@ -1,6 +1,7 @@
 import { request as httpRequest, Agent as HttpAgent } from "node:http";
 import type { AgentOptions, ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { request as httpsRequest, Agent as HttpsAgent } from "node:https";
+import { withoutCredentials } from "../base/without-credentials.ts";
 import { messageOf } from "../base/message-of.ts";
 import { trustSystemCAs } from "../host/x509/system-cas.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
@@ -169,7 +170,10 @@ function throwEmptyResponse(): never {
 function folderUrl(text: string): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol === "http:" || url?.protocol === "https:") return url;
-  throw discoveryFailure(`invalid URL ${JSON.stringify(text)}`, "--discovery must begin with http:// or https://");
+  throw discoveryFailure(
+    `invalid URL ${JSON.stringify(withoutCredentials(text))}`,
+    "--discovery must begin with http:// or https://",
+  );
 }
 
 /** Parses a proxy address. As in etcd, the scheme defaults to http. */
@@ -178,7 +182,7 @@ function parseProxy(text: string): URL {
     if (/^https?:/.test(candidate) && URL.canParse(candidate)) return new URL(candidate);
   }
   throw discoveryFailure(
-    `invalid proxy address ${JSON.stringify(text)}`,
+    `invalid proxy address ${JSON.stringify(withoutCredentials(text))}`,
     "write --discovery-proxy as http://host:port",
   );
 }

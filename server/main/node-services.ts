@@ -1,6 +1,7 @@
 import { hexId } from "../base/ids.ts";
 import { checkHealth, runCheck } from "../api/admin/health-checks.ts";
 import { clientServices, type ServiceAuth } from "../api/services.ts";
+import { maskSecrets } from "../config/sources/mask-secrets.ts";
 import type { Config } from "../config/config.ts";
 import type { HttpSources } from "../gateway/http-handler.ts";
 import type { Node } from "../node/node.ts";
@@ -85,7 +86,7 @@ function debugVariables(node: Node): Readonly<Record<string, unknown>> {
   const { rss, heapTotal, heapUsed } = process.memoryUsage();
   const { leader, term, commitIndex, appliedIndex } = node.raftStatus;
   return {
-    cmdline: process.argv,
+    cmdline: maskSecrets(process.argv),
     memstats: { Sys: rss, HeapSys: heapTotal, HeapAlloc: heapUsed },
     "raft.status": {
       id: hexId(node.selfId),

@@ -1,4 +1,5 @@
 import { KVORUM_VERSION } from "../base/versions.ts";
+import { withoutCredentials } from "../base/without-credentials.ts";
 import type { Config } from "../config/config.ts";
 import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
 import type { LogFields } from "../ports/logger.ts";
@@ -25,9 +26,4 @@ export function startFields(config: Config): LogFields {
     // This is the only supported mode. It is logged for tools that look for it in the startup log.
     "v2-deprecation": "write-only",
   };
-}
-
-/** Removes the user name and password from a URL. The scheme is optional, because a proxy URL may omit it. */
-function withoutCredentials(url: string): string {
-  return url.replace(/^(\w+:\/\/)?.*@/, "$1");
 }

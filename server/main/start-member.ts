@@ -127,7 +127,7 @@ export async function startMember({
       // An operator-managed member skips the search for running peers, because the operator decides whether it may
       // bootstrap a cluster.
       findEarlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
-      createPeerCalls: (clusterId) => peerCalls({ client: callClient, clock, clusterId }),
+      createPeerCalls: (clusterId) => peerCalls({ client: callClient, clock, clusterId, tickets: peerServer.tickets }),
       openLog: await peerServer.prepare(settings),
       onRemoved(advice) {
         logger.warn("server has been removed", { error: "the member has been permanently removed from the cluster" });

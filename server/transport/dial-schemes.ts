@@ -4,6 +4,9 @@
  */
 export type PeerSecurity = "by-url-scheme" | "always" | "where-possible";
 
+/** Marks a plaintext response from a port that also accepts TLS. Such a peer does not depend on plaintext. */
+export const ACCEPTS_TLS_HEADER = "x-kvorum-accepts-tls";
+
 /**
  * Chooses between TLS and plaintext for each peer address. In the mode "where-possible", it remembers which one the
  * peer accepts.

@@ -25,6 +25,8 @@ export interface NetworkIdentity {
   readonly localPeerUrls: readonly string[];
   /** Whether this member asks its peers for announcements. */
   readonly hasEarlyCommit?: boolean | undefined;
+  /** The secret that only stream requests carry (see `RecordTickets`). */
+  readonly ticket?: string | undefined;
 }
 
 /** Returns the headers that every request to a Raft endpoint carries. */

@@ -26,6 +26,7 @@ import { CallLimiter } from "./call-limiter.ts";
 import type { PeerCall, PeerResponse, PeerClient } from "./peer-client.ts";
 import { findFault } from "./peer-fault-messages.ts";
 import { parseHashKv, parseMembers, parseVersion } from "./peer-json.ts";
+import { TICKET_HEADER } from "./record-tickets.ts";
 
 export interface PeerCallsOptions {
   readonly client: PeerClient;
@@ -35,10 +36,12 @@ export interface PeerCallsOptions {
    * before this member has joined.
    */
   readonly clusterId?: ClusterId | undefined;
+  /** Returns the tickets without which no peer sends a record. */
+  readonly tickets?: (() => string) | undefined;
 }
 
 /** Creates the client for requests to other members' peer ports. It reuses connections. */
-export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerCalls {
+export function peerCalls({ client, clock, clusterId, tickets }: PeerCallsOptions): PeerCalls {
   const send = makeSender(client, clock);
   const clusterHeaders = { ...(clusterId !== undefined && { "X-Etcd-Cluster-Id": hexId(clusterId) }) };
   return {
@@ -79,8 +82,10 @@ export function peerCalls({ client, clock, clusterId }: PeerCallsOptions): PeerC
         throw error;
       }
     },
-    record: (urls, revision, timeoutMs) =>
-      send(urls, timeoutMs, { path: recordPath(revision), headers: clusterHeaders }, parseRecord),
+    record(urls, revision, timeoutMs) {
+      const headers = { ...clusterHeaders, [TICKET_HEADER]: tickets?.() ?? "" };
+      return send(urls, timeoutMs, { path: recordPath(revision), headers }, parseRecord);
+    },
   };
 }
 

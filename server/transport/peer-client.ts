@@ -6,7 +6,7 @@ import type { LookupFunction } from "node:net";
 import type { ConnectionOptions, TLSSocket } from "node:tls";
 import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
-import { DialSchemes, type PeerSecurity } from "./dial-schemes.ts";
+import { ACCEPTS_TLS_HEADER, DialSchemes, type PeerSecurity } from "./dial-schemes.ts";
 import { fixedLookup, type PodAddresses } from "./pod-addresses.ts";
 import { readMessage } from "./read-message.ts";
 
@@ -69,6 +69,7 @@ export class PeerClient {
   readonly #pooledAgents: Agents;
   readonly #dedicatedAgents: Agents;
   readonly #schemes: DialSchemes;
+  #plaintextPeerSeenMs = -Infinity;
 
   constructor(options: PeerClientOptions) {
     this.#options = options;
@@ -82,6 +83,11 @@ export class PeerClient {
     };
     this.#pooledAgents = createAgents(poolOptions, options.tls);
     this.#dedicatedAgents = createAgents({ keepAlive: false }, options.tls);
+  }
+
+  /** The monotonic time of the last response from a peer that has no TLS. */
+  get plaintextPeerSeenMs(): number {
+    return this.#plaintextPeerSeenMs;
   }
 
   /** Starts a long-running request on a dedicated connection. The caller must end it. */
@@ -154,8 +160,8 @@ export class PeerClient {
   }
 
   /**
-   * Uses a failed connection to learn whether the peer expects TLS or plaintext. If both are allowed, the members must
-   * still be able to communicate when either side rejects a certificate.
+   * Uses a failed connection to learn whether the peer expects TLS or plaintext. If both are allowed, a member must
+   * still reach a peer that has no TLS yet.
    */
   #trackScheme(request: ClientRequest, address: string, useTls: boolean): Attempt {
     const attempt = { canSwitchScheme: false };
@@ -166,7 +172,10 @@ export class PeerClient {
       hasResponded = request.reusedSocket;
       if (socket.connecting) socket.once("connect", () => (isConnected = true));
     });
-    request.once("response", () => (hasResponded = true));
+    request.once("response", ({ headers }) => {
+      hasResponded = true;
+      if (!useTls && !(ACCEPTS_TLS_HEADER in headers)) this.#plaintextPeerSeenMs = this.#options.clock.monotonicMs();
+    });
     request.once("error", ({ code }: NodeJS.ErrnoException) => {
       if (!isConnected) this.#schemes.onUnreachable(address);
       // A timeout means that the peer is slow, not that the scheme is wrong.

@@ -85,7 +85,8 @@ async function serve(exchange: Exchange, options: PeerPortOptions, raft: RaftHtt
     default:
       if (path.startsWith(PROMOTE_PREFIX)) return servePromote(exchange, options);
       if (path.startsWith(ENTRY_PREFIX)) return serveEntryOutcome(exchange, options);
-      if (path.startsWith(RECORD_PREFIX)) return serveRecord(exchange, options);
+      if (path.startsWith(RECORD_PREFIX) && options.network.tickets.admits(exchange.request.headers))
+        return serveRecord(exchange, options);
       if (!(await raft.serve(exchange))) sendError(exchange, 404, "404 page not found");
   }
 }
@@ -99,8 +100,6 @@ async function serveEntryOutcome(exchange: Exchange, { handlers }: PeerPortOptio
 
 async function serveRecord(exchange: Exchange, { handlers }: PeerPortOptions): Promise<void> {
   if (!requireMethod(exchange, "GET")) return;
-  if (getHeader(exchange.request.headers, "x-etcd-cluster-id") !== hexId(handlers.clusterId))
-    return sendError(exchange, 412, "cluster ID mismatch");
   const match = /^(\d{1,16})_(\d{1,9})(t?)$/.exec(exchange.path.slice(RECORD_PREFIX.length));
   if (!match) return sendError(exchange, 400, "the path names no revision");
   const record = await handlers.record({

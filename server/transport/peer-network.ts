@@ -11,6 +11,8 @@ import { decodeConfChange, decodeConfChangeV2 } from "../proto/raft-codec-confch
 import { EntryType, MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import { isLocalMessage, isLocalTarget } from "../raft/local-target.ts";
 import type { PeerSecurity } from "./dial-schemes.ts";
+import { PROBE_INTERVAL_MS } from "./prober.ts";
+import { RecordTickets } from "./record-tickets.ts";
 import { fetchHistory } from "./history-call.ts";
 import { formatLivePeers, LIVE_PEERS_HEADER, type LivePeers } from "./live-peers.ts";
 import { EncodedEntries } from "./message-codec.ts";
@@ -34,6 +36,8 @@ const LINK_HEARTBEAT_MS = 5000 / 3;
  * remotes so that it can respond to peers that joined recently.
  */
 export const MAX_REMOTES = 32;
+/** How long a response without TLS counts. The probes renew it. */
+const PLAINTEXT_PEER_MS = 4 * PROBE_INTERVAL_MS;
 
 export interface PeerNetworkOptions
   extends NetworkIdentity, Pick<PeerDataCheckOptions, "dataOrigin" | "logId" | "logs"> {
@@ -60,6 +64,7 @@ export class PeerNetwork implements Network {
   readonly metrics: NetworkMetrics;
   readonly identity: NetworkIdentity;
   readonly dataCheck: PeerDataCheck;
+  readonly tickets = new RecordTickets();
   readonly #options: PeerNetworkOptions;
   readonly #client: PeerClient;
   readonly #peers = new Map<NodeId, Peer>();
@@ -72,7 +77,7 @@ export class PeerNetwork implements Network {
     const { handlers, clock, logger, tls, security, localAddress, selfId, clusterId, localPeerUrls } = options;
     this.#options = options;
     const { etcdVersion, hasEarlyCommit } = options;
-    this.identity = { selfId, clusterId, localPeerUrls, etcdVersion, hasEarlyCommit };
+    this.identity = { selfId, clusterId, localPeerUrls, etcdVersion, hasEarlyCommit, ticket: this.tickets.own };
     this.dataCheck = new PeerDataCheck({
       ...options,
       hasLeader: () => handlers.hasLeader(),
@@ -97,6 +102,11 @@ export class PeerNetwork implements Network {
 
   get isClosed(): boolean {
     return this.#isClosed;
+  }
+
+  /** Whether a peer that has no TLS has responded recently. */
+  get hasPlaintextPeer(): boolean {
+    return this.#options.clock.monotonicMs() - this.#client.plaintextPeerSeenMs < PLAINTEXT_PEER_MS;
   }
 
   send(messages: readonly Message[]): void {
@@ -151,6 +161,7 @@ export class PeerNetwork implements Network {
   }
 
   removePeer(id: NodeId): void {
+    this.tickets.forget(id);
     const peer = this.#peers.get(id);
     if (!peer) return;
     this.#peers.delete(id);
@@ -234,6 +245,7 @@ export class PeerNetwork implements Network {
     const peer = this.#peers.get(id);
     if (!peer?.isStarted || !this.#options.handlers.isKnown(id)) return false;
     if (this.#options.podAddresses) response.setHeader(LIVE_PEERS_HEADER, formatLivePeers(this.#livePeers()));
+    this.tickets.onStream(id, response.req.headers);
     peer.attach(kind, response);
     if (kind === "message") this.#options.handlers.onPeerConnected(id);
     return true;

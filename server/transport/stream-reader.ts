@@ -12,6 +12,7 @@ import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";
 import { DUPLICATE_PROCESS_STATUS } from "./safeguards/peer-process-check.ts";
 import type { PeerStatus } from "./peer-status.ts";
 import type { StreamKind } from "./stream-writer.ts";
+import { TICKET_HEADER } from "./record-tickets.ts";
 import type { UrlPicker } from "./url-picker.ts";
 
 /**
@@ -114,6 +115,7 @@ export class StreamReader {
           ...raftHeaders(identity),
           ...dataCheck.headersFor(peerId),
           "X-Raft-To": hexId(peerId),
+          ...(identity.ticket !== undefined && { [TICKET_HEADER]: identity.ticket }),
           ...(kind === "msgapp" && identity.hasEarlyCommit === true && { [EARLY_COMMIT_HEADER]: "1" }),
         },
       });

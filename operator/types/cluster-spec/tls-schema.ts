@@ -18,7 +18,7 @@ export const TLS = {
     mode: {
       ...MODE,
       description:
-        "Disabled: plain HTTP. Optional: members accept both TLS and plaintext on the same ports, which lets a running cluster switch modes. Required: clients and peers need a certificate from the cluster's CA. If unset, a new cluster uses Required and an existing cluster keeps its mode. A cluster that adopts volumes uses the mode recorded on their PVCs; without a record it uses Optional, or Required if auth.enabled is true.",
+        "Disabled: plain HTTP. Optional: members accept both TLS and plaintext on the same ports, which lets a running cluster switch modes. The peer port refuses plaintext once every member has TLS. Required: clients and peers need a certificate from the cluster's CA. If unset, a new cluster uses Required and an existing cluster keeps its mode. A cluster that adopts volumes uses the mode recorded on their PVCs; without a record it uses Optional, or Required if auth.enabled is true.",
     },
     authoritySecretRef: referenceTo(
       "A Secret with your own CA in tls.crt and tls.key. The operator signs the certificates with it instead of creating a CA. The Secret needs the label kvorum.io/authority-of, set to the name of this EtcdCluster.",

@@ -27,7 +27,7 @@ export interface Option {
    * several values.
    */
   readonly echoesInvalidChoice?: true;
-  /** Whether the value must be left out of messages. */
+  /** Whether the value must be left out of messages and /debug/vars. A URL may hold a password. */
   readonly secret?: true;
   /** etcd's deprecation warning, which is logged if the flag is set. */
   readonly deprecation?: string;

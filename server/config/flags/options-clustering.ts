@@ -45,6 +45,7 @@ export const CLUSTERING_OPTIONS = [
     kind: "string",
     default: "",
     status: "works",
+    secret: true,
     help:
       "URL of this cluster's token at a v2 discovery service (etcd 3.5 with " +
       "--enable-v2), where the members find each other.",
@@ -54,6 +55,7 @@ export const CLUSTERING_OPTIONS = [
     kind: "string",
     default: "",
     status: "works",
+    secret: true,
     help: "Token of this cluster at the v3 discovery service.",
   },
   {
@@ -155,6 +157,7 @@ export const CLUSTERING_OPTIONS = [
     kind: "string",
     default: "",
     status: "works",
+    secret: true,
     help: "HTTP proxy for requests to the v2 discovery service.",
   },
   {

@@ -15,6 +15,7 @@ import { PeerNetwork } from "../../transport/peer-network.ts";
 import type { PodAddresses } from "../../transport/pod-addresses.ts";
 import { KnownLogs } from "../../data-dir/safeguards/known-logs.ts";
 import { memberPeerHandler } from "../pod/member-endpoints.ts";
+import { limitPlaintext } from "./limit-plaintext.ts";
 import { PeerPort } from "./peer-port.ts";
 import { withServerName } from "./peer-server-name.ts";
 import { peerClientTls, peerServerTls, type PeerTlsSettings } from "./peer-tls.ts";
@@ -91,6 +92,9 @@ export class PeerServer {
     return this.#serving?.network.unlinkedPeers(ids) ?? ids;
   }
 
+  /** Returns the tickets with which this member requests records from its peers. */
+  readonly tickets = (): string => this.#serving?.network.tickets.received ?? "";
+
   /** Closes all peer connections. */
   stop(): void {
     this.#port.stop();
@@ -98,7 +102,9 @@ export class PeerServer {
 
   #start(handler: PeerHandler): void {
     this.#isStarted = true;
-    this.#port.start(handler);
+    const hasPlaintextPeer = (): boolean => this.#serving?.network.hasPlaintextPeer === true;
+    const acceptsBoth = this.#options.tls.security === "where-possible";
+    this.#port.start(acceptsBoth ? limitPlaintext(handler, hasPlaintextPeer) : handler);
   }
 
   #openConsensus(start: LogStart, components: LogComponents, settings: PeerSettings, knownLogs: KnownLogs): Log {

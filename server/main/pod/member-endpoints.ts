@@ -54,6 +54,11 @@ export function memberPeerHandler(
   };
 }
 
+/** Checks whether a path is one of the operator's endpoints. */
+export function isOperatorPath(path: string): boolean {
+  return OPERATOR_PATHS.has(path);
+}
+
 /** Creates the handler for the operator's endpoints. It also responds to peers while no member is running. */
 export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler {
   return async (request) => {

@@ -13,6 +13,8 @@ export interface PodCluster {
   readonly folder: string;
   /** The command that starts `kvorum`. */
   readonly command: readonly string[];
+  /** Further flags of `kvorum member` itself. */
+  readonly podFlags?: readonly string[];
   /** Additional etcd flags. */
   readonly flags?: readonly string[];
   /** Whether the release lacks separate metrics and health ports. */
@@ -68,6 +70,7 @@ export class Pod {
         ...(cluster.lacksProbePorts === true ? [] : ["--metrics-port=0", `--health-port=${String(ports.health)}`]),
         `--peer-port=${String(ports.peer)}`,
         "--listen-host=127.0.0.1",
+        ...(cluster.podFlags ?? []),
         "--",
         "--snapshot-count=1000",
         ...(cluster.flags ?? []),

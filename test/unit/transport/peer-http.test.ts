@@ -70,7 +70,7 @@ function send(
 /** A timeout that no successful call reaches, even on a very slow machine. */
 const CALL_TIMEOUT_MS = 30_000;
 
-function createPeerCalls(options: { readonly clusterId?: bigint } = {}) {
+function createPeerCalls(options: { readonly clusterId?: bigint; readonly tickets?: () => string } = {}) {
   const client = new PeerClient({ clock: nodeClock, dialTimeoutMs: CALL_TIMEOUT_MS });
   return peerCalls({ client, clock: nodeClock, ...options });
 }
@@ -338,19 +338,20 @@ test("HashKV requests and responses use etcd's format", async () => {
   });
 });
 
-test("a member sends a record only to its own cluster, and the receiver checks it", async () => {
-  const member2 = await TestMember.start(N2);
+test("a member sends a record only to a member that it has connected to, and the receiver checks it", async () => {
+  const [member1, member2] = await connectedPair();
   const [record, revision] = [Uint8Array.of(1, 2, 3), { main: 2 ** 40, sub: 7, isTombstone: true }];
   member2.handlers.record = async (wanted) =>
     JSON.stringify(wanted) === JSON.stringify(revision) ? record : undefined;
-  const calls = createPeerCalls({ clusterId: CLUSTER });
+  const calls = createPeerCalls({ clusterId: CLUSTER, tickets: () => member1.network.tickets.received });
   expect(await calls.record([member2.url], revision, CALL_TIMEOUT_MS)).toEqual(record);
   await expect(calls.record([member2.url], { ...revision, sub: 8 }, CALL_TIMEOUT_MS)).rejects.toThrow("status 404");
-  const foreign = createPeerCalls({ clusterId: 5n });
-  await expect(foreign.record([member2.url], revision, CALL_TIMEOUT_MS)).rejects.toThrow("status 412");
-  expect(await send(member2, "GET", "/kvorum/records/x", { headers: COMPATIBLE_HEADERS })).toMatchObject({
-    status: 400,
-  });
+  for (const ticket of ["", member1.network.tickets.own, "\u00e9".repeat(32)]) {
+    const stranger = createPeerCalls({ clusterId: CLUSTER, tickets: () => ticket });
+    await expect(stranger.record([member2.url], revision, CALL_TIMEOUT_MS)).rejects.toThrow("404 page not found");
+  }
+  const headers = { "X-Kvorum-Ticket": member2.network.tickets.own };
+  expect(await send(member2, "GET", "/kvorum/records/x", { headers })).toMatchObject({ status: 400 });
 
   const garbled = { status: 200, headers: { "x-kvorum-record-crc": "1" }, body: Buffer.from(record) };
   const receiver = peerCalls({ client: { call: async () => garbled }, clock: nodeClock });
