@@ -189,10 +189,10 @@ export class Mvcc implements RangeView, RecordCache {
 
   /**
    * Returns a key's version at a revision, or undefined if the key did not exist or the revision is compacted. For an
-   * event's prev_kv, pass mod_revision - 1.
+   * event's prev_kv, pass mod_revision - 1. A caller whose pin has kept compactions waiting may pass an earlier `oldest`.
    */
-  revisionAt(key: Uint8Array, revision: Revision): KeyVersion | undefined {
-    if (revision < this.#compactRevision) return undefined;
+  revisionAt(key: Uint8Array, revision: Revision, oldest = this.#compactRevision): KeyVersion | undefined {
+    if (revision < oldest) return undefined;
     const version = this.index.get(byteString(key))?.at(revision);
     return version?.isTombstone ? undefined : version;
   }

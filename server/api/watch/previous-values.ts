@@ -6,6 +6,7 @@ import { RECORD_OVERHEAD_BYTES, type KeyVersion } from "../../mvcc/key-version.t
 import type { Mvcc } from "../../mvcc/mvcc.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { Node } from "../../node/node.ts";
+import type { HistoryHold } from "./history-hold.ts";
 import { SharedEvents, type SharedEvent } from "./shared-events.ts";
 import { eventBytes } from "./watch-bytes.ts";
 
@@ -16,10 +17,7 @@ const SLICE_EVENTS = 512;
  * once it has reached this size.
  */
 const GROUP_BYTES = 2 * 1024 * 1024;
-/**
- * A load within both limits does not wait for another watcher's load. That load may be much larger, and a compaction in
- * the meantime would drop the previous values.
- */
+/** A load within both limits does not wait for another watcher's load, which may be much larger. */
 const SMALL_LOAD_EVENTS = 16;
 const SMALL_LOAD_BYTES = 64 * 1024;
 
@@ -30,8 +28,16 @@ export interface EventGroup {
   release(): void;
 }
 
-/** A group, or the number of bytes that could not be reserved for it. */
-type LoadResult = EventGroup | number;
+/** The events of one response, which need their previous values. */
+export interface PendingEvents {
+  readonly events: readonly Event[];
+  readonly history: HistoryHold;
+  /** The events up to this revision may lack their previous values. */
+  readonly optionalRevision: Revision;
+}
+
+/** A group, the number of bytes that could not be reserved for it, or "compacted" if a previous value is gone. */
+type LoadResult = EventGroup | number | "compacted";
 
 const loaders = new WeakMap<Node, PreviousValues>();
 
@@ -56,17 +62,17 @@ export class PreviousValues {
   /**
    * Returns the next group of events, starting at `events[from]`, with `prev_kv` added. A group always consists of
    * whole revisions. `prev_kv` is the key's value at the revision before the event. It stays absent if the event created
-   * the key or that revision is compacted.
+   * the key, or if it is optional and that revision is compacted.
    *
    * `tryReserve` is called to reserve memory for the result. If it returns false, no values are read and the required
    * size is returned instead. A small group whose values are all in memory is returned synchronously.
    */
-  load(events: readonly Event[], tryReserve: (bytes: number) => boolean, from = 0): LoadResult | Promise<LoadResult> {
-    const revision = Number(events[from]?.kv?.modRevision);
+  load(pending: PendingEvents, tryReserve: (bytes: number) => boolean, from = 0): LoadResult | Promise<LoadResult> {
+    const revision = Number(pending.events[from]?.kv?.modRevision);
     // Another watcher of this revision probably fetches the same values, so wait for it and share them.
     const otherLoad = this.#loads.get(revision);
-    if (otherLoad && !this.#isSmall(events, from)) return otherLoad.then(() => this.#read(events, tryReserve, from));
-    const result = this.#read(events, tryReserve, from);
+    if (otherLoad && !this.#isSmall(pending, from)) return otherLoad.then(() => this.#read(pending, tryReserve, from));
+    const result = this.#read(pending, tryReserve, from);
     if (result instanceof Promise && !otherLoad) {
       const forget = (): boolean => this.#loads.delete(revision);
       this.#loads.set(revision, result.then(forget, forget));
@@ -74,20 +80,22 @@ export class PreviousValues {
     return result;
   }
 
-  #isSmall(events: readonly Event[], from: number): boolean {
+  #isSmall({ events, history }: PendingEvents, from: number): boolean {
     if (events.length - from > SMALL_LOAD_EVENTS) return false;
     const { mvcc } = this.#node.machine;
-    const sizes = events.slice(from).map((event) => previousVersion(mvcc, event)?.rowBytes ?? 0);
+    const sizes = events
+      .slice(from)
+      .map((event) => previousVersion(mvcc, event, history.oldestRevision)?.rowBytes ?? 0);
     return sizes.reduce((sum, size) => sum + size, 0) <= SMALL_LOAD_BYTES;
   }
 
   #read(
-    events: readonly Event[],
+    pending: PendingEvents,
     tryReserve: (bytes: number) => boolean,
     from: number,
   ): LoadResult | Promise<LoadResult> {
     const holds: SharedEvent[] = [];
-    const result = this.#node.read(this.#loadGroup(events, tryReserve, from, holds));
+    const result = pending.history.read(() => this.#node.read(this.#loadGroup(pending, tryReserve, from, holds)));
     if (!(result instanceof Promise)) return result;
     return result.catch((error: unknown) => {
       this.#shared.release(holds);
@@ -96,7 +104,7 @@ export class PreviousValues {
   }
 
   *#loadGroup(
-    events: readonly Event[],
+    { events, history: { oldestRevision }, optionalRevision }: PendingEvents,
     tryReserve: (bytes: number) => boolean,
     from: number,
     holds: SharedEvent[],
@@ -108,7 +116,9 @@ export class PreviousValues {
       const event = must(events[index]);
       const isFull = bytes >= GROUP_BYTES || versions.length >= SLICE_EVENTS;
       if (isFull && event.kv?.modRevision !== events[index - 1]?.kv?.modRevision) break;
-      const version = previousVersion(mvcc, event);
+      const revision = Number(event.kv?.modRevision);
+      if (revision <= oldestRevision && revision > optionalRevision && !isCreation(event)) return "compacted";
+      const version = previousVersion(mvcc, event, oldestRevision);
       bytes += eventBytes(event) + (version ? version.rowBytes + RECORD_OVERHEAD_BYTES : 0);
       if (versions.push(version) % SLICE_EVENTS === 0) yield;
     }
@@ -139,7 +149,7 @@ export class PreviousValues {
 
 /** Returns the size of the previous values of events. It reads only the key index. */
 export function previousValueBytes(mvcc: Mvcc, events: readonly Event[]): number {
-  return events.reduce((sum, event) => sum + (previousVersion(mvcc, event)?.rowBytes ?? 0), 0);
+  return events.reduce((sum, event) => sum + (previousVersion(mvcc, event, mvcc.compactRevision)?.rowBytes ?? 0), 0);
 }
 
 function hold(holds: SharedEvent[], shared: SharedEvent): Event {
@@ -147,7 +157,11 @@ function hold(holds: SharedEvent[], shared: SharedEvent): Event {
   return shared.event;
 }
 
-function previousVersion(mvcc: Mvcc, { kv }: Event): KeyVersion | undefined {
-  if (!kv || (kv.version === 1n && kv.createRevision === kv.modRevision)) return undefined;
-  return mvcc.revisionAt(kv.key, Number(kv.modRevision) - 1);
+function previousVersion(mvcc: Mvcc, event: Event, oldestRevision: Revision): KeyVersion | undefined {
+  const { kv } = event;
+  return kv && !isCreation(event) ? mvcc.revisionAt(kv.key, Number(kv.modRevision) - 1, oldestRevision) : undefined;
+}
+
+function isCreation({ kv }: Event): boolean {
+  return kv?.version === 1n && kv.createRevision === kv.modRevision;
 }

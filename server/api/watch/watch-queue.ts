@@ -13,10 +13,17 @@ import {
 } from "../../proto/gen/rpc_pb.js";
 import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "../header.ts";
+import { HistoryHold } from "./history-hold.ts";
 import { LargeRevisionTracker } from "./large-revision-tracker.ts";
 import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 import { WatchBatcher } from "./watch-batcher.ts";
-import { MAX_MERGED_BYTES, WatchSender, type WatchResponseOptions, type WatchSenderOptions } from "./watch-sender.ts";
+import {
+  MAX_MERGED_BYTES,
+  WatchSender,
+  type MissingValue,
+  type WatchResponseOptions,
+  type WatchSenderOptions,
+} from "./watch-sender.ts";
 
 /**
  * The size at which the queue is full, which happens if the client does not read. The stream's watchers then stop
@@ -36,11 +43,14 @@ export const NO_WATCH = -1n;
 interface QueuedEvents {
   readonly queueState: WatcherQueueState;
   run: EventRun;
+  /** Set if the watcher wants previous values. */
+  readonly history: HistoryHold | undefined;
   /** The number of control responses that had been queued before this response. */
   readonly controlResponsesBefore: number;
 }
 
-type QueueItem = QueuedEvents | { readonly queueState: undefined; readonly response: WatchResponse };
+type QueueItem =
+  QueuedEvents | { readonly queueState: undefined; readonly history?: undefined; readonly response: WatchResponse };
 
 /** Events from several revisions of history that will be sent as one response. */
 interface HistoryBatch {
@@ -56,6 +66,7 @@ export interface WatcherQueueState extends WatchResponseOptions {
   readonly keys: RequestKeyRange;
   /** The auth revision at which the user was last found to be permitted to read the keys. */
   permittedAt: number;
+  readonly wantsPrevKv: boolean;
   /** The size of this watcher's queued responses. */
   queuedBytes: number;
   queuedEvents: number;
@@ -76,8 +87,9 @@ export interface WatcherQueueState extends WatchResponseOptions {
 
 export function createWatcherQueueState(
   id: bigint,
-  { prevKv, fragment }: WatchCreateRequest,
+  { prevKv, fragment, startRevision }: WatchCreateRequest,
   keys: RequestKeyRange,
+  currentRevision: Revision,
 ): WatcherQueueState {
   return {
     id,
@@ -85,6 +97,7 @@ export function createWatcherQueueState(
     permittedAt: 0,
     wantsPrevKv: prevKv,
     wantsFragments: fragment,
+    pastStartRevision: startRevision <= currentRevision ? Number(startRevision) : 0,
     queuedBytes: 0,
     queuedEvents: 0,
     progressResponsesBefore: 0,
@@ -97,8 +110,8 @@ export function createWatcherQueueState(
 
 export interface WatchQueueOptions extends WatchSenderOptions {
   readonly onBug: (error: Error) => void;
-  /** Called when a previous value is unreadable. The watcher's remaining events have been dropped. */
-  readonly onUnreadable: (queueState: WatcherQueueState) => void;
+  /** Called when a previous value is missing. The watcher's remaining events have been dropped. */
+  readonly onAbandoned: (queueState: WatcherQueueState, reason: MissingValue) => void;
   /** Called before a watcher's events are sent. If it returns false, it has dropped them or closed the queue. */
   readonly checkPermission: (queueState: WatcherQueueState) => boolean;
 }
@@ -139,6 +152,8 @@ export class WatchQueue {
   #sentControlCount = 0;
   /** The number of control responses so far that are progress notifications. */
   #progressCount = 0;
+  /** The number of those that are still in the queue. */
+  #queuedProgressCount = 0;
   #isSending = false;
   #isClosed = false;
 
@@ -183,7 +198,10 @@ export class WatchQueue {
   /** Queues a control response. `revision` is the revision in its header, and defaults to the store's. */
   push(fields: Parameters<typeof create<typeof WatchResponseSchema>>[1], revision?: Revision): void {
     const response = create(WatchResponseSchema, { ...fields, header: headerOf(this.#options.node, revision) });
-    if (!response.created && !response.canceled) this.#progressCount++;
+    if (isProgress(response)) {
+      this.#progressCount++;
+      this.#queuedProgressCount++;
+    }
     this.#controlCount++;
     this.#enqueue({ queueState: undefined, response }, CONTROL_RESPONSE_BYTES, 0);
   }
@@ -262,7 +280,7 @@ export class WatchQueue {
     this.#sender.close();
     this.#batcher.wake();
     this.#countEvents(-this.#queuedEvents);
-    this.#queue.clear();
+    for (let item = this.#queue.take(); item; item = this.#queue.take()) item.history?.release();
     this.#largeRevisions.clear();
     this.#lastBuiltRun = this.#lastSentRun = undefined;
     this.#queuedBytes = 0;
@@ -270,37 +288,39 @@ export class WatchQueue {
     this.#emptied?.resolve();
   }
 
-  #abandonWatcher(queueState: WatcherQueueState): void {
+  #abandonWatcher(queueState: WatcherQueueState, reason: MissingValue): void {
     this.#dropProgress(queueState);
     if (!queueState.isCancelled) this.cancelWatcher(queueState);
-    this.#options.onUnreadable(queueState);
+    this.#options.onAbandoned(queueState, reason);
   }
 
   /** Drops the progress responses that would tell a watcher's client that it has received the dropped events. */
   #dropProgress(queueState: WatcherQueueState): void {
+    queueState.progressResponsesBefore = this.#progressCount;
+    // One compaction may end thousands of watchers, so avoid a scan for each.
+    if (this.#queuedProgressCount === 0) return;
     this.#queue.retain((item) => {
-      if (item.queueState || item.response.created || item.response.canceled) return true;
+      if (item.queueState || !isProgress(item.response)) return true;
       if (item.response.watchId !== queueState.id && item.response.watchId !== NO_WATCH) return true;
       this.#queuedBytes -= CONTROL_RESPONSE_BYTES;
+      this.#queuedProgressCount--;
       return false;
     });
-    queueState.progressResponsesBefore = this.#progressCount;
   }
 
   #enqueueEvents(queueState: WatcherQueueState, events: readonly Event[], revision: Revision): void {
     if (this.#isClosed || this.#tryMerge(queueState.lastQueued, events, revision)) return;
     if (queueState.queuedEvents === 0) queueState.progressResponsesBefore = this.#progressCount;
     const run = this.#buildRun(undefined, events, revision);
-    queueState.lastQueued = { queueState, run, controlResponsesBefore: this.#controlCount };
+    const history = queueState.wantsPrevKv ? HistoryHold.take(this.#options.node) : undefined;
+    queueState.lastQueued = { queueState, run, history, controlResponsesBefore: this.#controlCount };
     this.#enqueue(queueState.lastQueued, run.bytes, run.eventCount);
     if (run.exceedsResponseLimits && !this.#isClosed) this.#largeRevisions.add(events);
   }
 
-  /**
-   * Stops counting a large response against the memory budget once it has left the queue, whether it was sent or
-   * dropped.
-   */
+  /** Frees what a response has held, once it has left the queue, whether it was sent or dropped. */
   #release(item: QueueItem): void {
+    item.history?.release();
     if (item.queueState && item.run.exceedsResponseLimits) this.#largeRevisions.remove(item.run.events());
   }
 
@@ -410,15 +430,16 @@ export class WatchQueue {
         continue;
       }
       const response = head.queueState ? this.#takeResponse(head) : head.response;
+      if (!queueState && isProgress(response)) this.#queuedProgressCount--;
       const { length } = response.events;
       this.#stats.sentEvents += length;
       const { machine, stats } = this.#options.node;
       const onSent = machine.compatibility.hasLatencyMetrics ? stats.startSending(length) : undefined;
-      const sending = this.#sender.send(response, bytes, queueState);
+      const sending = this.#sender.send(response, bytes, queueState, head.history);
       const outcome = sending && (await sending);
       onSent?.();
-      if (this.#isClosed) return;
-      if (queueState && outcome === "unreadable") this.#abandonWatcher(queueState);
+      if (this.#isClosed) return head.history?.release();
+      if (queueState && outcome) this.#abandonWatcher(queueState, outcome);
       this.#release(head);
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
       this.#reportBacklog();
@@ -431,6 +452,10 @@ export class WatchQueue {
     this.#emptied?.resolve();
     this.#emptied = undefined;
   }
+}
+
+function isProgress({ created, canceled }: WatchResponse): boolean {
+  return !created && !canceled;
 }
 
 function emptyHistoryBatch(): HistoryBatch {

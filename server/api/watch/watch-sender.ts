@@ -1,10 +1,12 @@
 import { DomainError } from "../../base/domain-error.ts";
+import type { Revision } from "../../base/ids.ts";
 import type { CallMemory } from "../../memory/call-memory.ts";
 import type { Node } from "../../node/node.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
 import { watchResponseSize } from "../../proto/watch-codec.ts";
 import type { StreamCall } from "../../rpc/service.ts";
+import type { HistoryHold } from "./history-hold.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { encodeLargeResponse, isLargeResponse } from "./watch-encoding.ts";
 import { splitFragments } from "./watch-fragments.ts";
@@ -21,9 +23,16 @@ const countedEvents = new WeakSet<Event>();
 
 /** The response options that a watcher requested. */
 export interface WatchResponseOptions {
-  readonly wantsPrevKv: boolean;
   readonly wantsFragments: boolean;
+  /**
+   * The watcher's start revision if that was in the past, and otherwise 0. A watch may start at the compacted revision,
+   * whose events then lack their previous values, as in etcd.
+   */
+  readonly pastStartRevision: Revision;
 }
+
+/** The reason why a watcher cannot get a previous value. */
+export type MissingValue = "unreadable" | "compacted";
 
 export interface WatchSenderOptions {
   readonly node: Node;
@@ -68,15 +77,16 @@ export class WatchSender {
 
   /**
    * Sends a response whose estimated size is `bytes`. Returns undefined if it has been sent and the next one may follow
-   * immediately, and otherwise a promise to wait for. If a previous value is unreadable, the promise resolves with
-   * "unreadable", and the remaining events are not sent.
+   * immediately, and otherwise a promise to wait for. `history` is given if the events need their previous
+   * values. If one of them is missing, the promise resolves with the reason, and the remaining events are not sent.
    */
   send(
     response: WatchResponse,
     bytes: number,
     responseOptions: WatchResponseOptions | undefined,
-  ): Promise<"unreadable" | void> | undefined {
-    if (responseOptions?.wantsPrevKv) return this.#sendWithPrevious(response, responseOptions);
+    history?: HistoryHold,
+  ): Promise<MissingValue | void> | undefined {
+    if (responseOptions && history) return this.#sendWithPrevious(response, responseOptions, history);
     if (responseOptions?.wantsFragments || isLargeResponse(response) || this.#memory?.hasBudget(bytes) === false)
       return this.#sendWithinBudget(response, bytes, responseOptions);
     return this.#options.call.send(response) ? undefined : this.#waitForDrain();
@@ -107,10 +117,12 @@ export class WatchSender {
   async #sendWithPrevious(
     response: WatchResponse,
     responseOptions: WatchResponseOptions,
-  ): Promise<"unreadable" | void> {
+    history: HistoryHold,
+  ): Promise<MissingValue | void> {
+    const pending = { events: response.events, history, optionalRevision: responseOptions.pastStartRevision };
     const previousValues = PreviousValues.of(this.#options.node);
     const load = (tryReserve: (bytes: number) => boolean, from: number) => {
-      const result = previousValues.load(response.events, tryReserve, from);
+      const result = previousValues.load(pending, tryReserve, from);
       return result instanceof Promise ? result.catch(unlessDamaged) : result;
     };
     let events: Event[] = [];
@@ -130,10 +142,10 @@ export class WatchSender {
         if (this.#isFinished) return;
         group = await load(() => true, from);
       }
-      if (!group) {
+      if (typeof group === "string") {
         await flush();
         this.#reserve(0);
-        return "unreadable";
+        return group;
       }
       from += group.events.length;
       try {
@@ -203,8 +215,9 @@ export class WatchSender {
   }
 }
 
-function unlessDamaged(error: unknown): undefined {
+function unlessDamaged(error: unknown): "unreadable" {
   if (!(error instanceof DomainError && error.fault === "damaged")) throw error;
+  return "unreadable";
 }
 
 /** Yields the events grouped by revision. */

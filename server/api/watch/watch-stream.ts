@@ -101,7 +101,8 @@ export class WatchStream {
       onBug: (error) => {
         this.#settleClosed(error);
       },
-      onUnreadable: (queueState) => this.#onUnreadable(queueState),
+      onAbandoned: (queueState, reason) =>
+        reason === "compacted" ? this.#onCompacted(queueState) : this.#onUnreadable(queueState),
       checkPermission: (queueState) => this.#checkPermission(queueState),
     });
     call.beforeMove?.((reason, isWanted) => this.#prepareMove(reason, isWanted).catch(this.#settleClosed));
@@ -126,9 +127,10 @@ export class WatchStream {
     // The watch hub keeps a second copy of the keys, as strings.
     const bytes = WATCHER_BYTES + 2 * (key.length + request.rangeEnd.length) + (counted?.bytes ?? 0);
     const keys = { key: key.slice(), rangeEnd: request.rangeEnd.slice() };
-    const watcher = new Watcher(this.#queue, this.#owner, { id, request, keys, bytes, counted });
+    const { currentRevision } = this.#node.machine.mvcc;
+    const watcher = new Watcher(this.#queue, this.#owner, { id, request, keys, currentRevision, bytes, counted });
     // Without a start revision, etcd's Go client resumes at the revision in the header of the next response.
-    watcher.resumeRevision = Number(request.startRevision) || this.#node.machine.mvcc.currentRevision;
+    watcher.resumeRevision = Number(request.startRevision) || currentRevision;
     this.#watchers.set(id, watcher);
     this.#memory?.chargeStanding(watcher.bytes);
     this.#unsynced.add(watcher);
@@ -224,6 +226,14 @@ export class WatchStream {
     if (!this.#endWatcher(queueState, faultStatus.damaged[1])) return;
     // A client behind a load balancer reaches another member only on a new connection.
     if (this.#node.config.redirectsClients && followsRedirects(this.#call)) this.#call.origin?.drain?.();
+  }
+
+  /** Cancels a watcher whose previous values have been compacted. */
+  #onCompacted(queueState: WatcherQueueState): void {
+    const watcher = this.#watchers.get(queueState.id);
+    if (watcher?.queueState !== queueState) return;
+    watcher.handle?.remove();
+    watcher.onCompacted(this.#node.machine.mvcc.compactRevision);
   }
 
   /** Ends a watcher and tells its client why. Returns false if it has already ended. */

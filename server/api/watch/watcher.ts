@@ -24,6 +24,7 @@ interface WatcherOptions {
   readonly id: bigint;
   readonly request: WatchCreateRequest;
   readonly keys: RequestKeyRange;
+  readonly currentRevision: Revision;
   readonly bytes: number;
   readonly counted: CountedWatch | undefined;
 }
@@ -45,8 +46,12 @@ export class Watcher implements WatchSink {
   /** The watcher's place in the accounts of the policy, if it has one. */
   #counted: CountedWatch | undefined;
 
-  constructor(queue: WatchQueue, owner: WatcherOwner, { id, request, keys, bytes, counted }: WatcherOptions) {
-    this.queueState = createWatcherQueueState(id, request, keys);
+  constructor(
+    queue: WatchQueue,
+    owner: WatcherOwner,
+    { id, request, keys, currentRevision, bytes, counted }: WatcherOptions,
+  ) {
+    this.queueState = createWatcherQueueState(id, request, keys, currentRevision);
     this.#queue = queue;
     this.bytes = bytes;
     this.#wantsProgress = request.progressNotify;

@@ -1,5 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
+import { HistoryHold } from "../../../../server/api/watch/history-hold.ts";
+import { Pins } from "../../../../server/base/pins.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { PreviousValues, type EventGroup } from "../../../../server/api/watch/previous-values.ts";
 import { deleteEvent } from "../../../../server/mvcc/events.ts";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
@@ -8,6 +11,18 @@ import { EventSchema, type Event } from "../../../../server/proto/gen/kv_pb.js";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { encodeWatchResponse } from "../../../../server/proto/watch-codec.ts";
 import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
+
+/** Returns the means to queue events on a member, as a stream does. */
+function queueOn({ machine }: TestMachine) {
+  const [clock, pins] = [new ManualClock(), new Pins()];
+  const node = { machine, clock, holdReads: () => ({ release: pins.pin() }) } as unknown as Node;
+  const queue = (events: readonly Event[], optionalRevision = 0) => ({
+    events,
+    optionalRevision,
+    history: HistoryHold.take(node),
+  });
+  return { clock, pins, queue };
+}
 
 /** Puts each value to each key. With `isSlow`, a read ends asynchronously, as it does after a cache miss. */
 function memberWith(keys: readonly string[], values: readonly string[], { isSlow = false } = {}) {
@@ -26,13 +41,17 @@ function memberWith(keys: readonly string[], values: readonly string[], { isSlow
     clock: { nextIteration: (run: () => void) => pending.push(run) },
     read: isSlow ? readSlowly : (work: Fetching<unknown>) => member.run(work),
   } as unknown as Node);
+  const queued = queueOn(member);
   return {
+    ...queued,
+    previousValues,
     member,
     reads,
     /** Returns new objects for the keys' latest events, as each scan of the history does. */
     readEvents: () =>
       member.range({ key: bytes("k"), rangeEnd: bytes("l") }).kvs.map((kv) => create(EventSchema, { kv })),
-    load: (events: readonly Event[], from = 0) => previousValues.load(events, () => true, from) as EventGroup,
+    load: (events: readonly Event[], from = 0) =>
+      previousValues.load(queued.queue(events), () => true, from) as EventGroup,
     endIteration: () => {
       for (const run of pending.splice(0)) run();
     },
@@ -104,7 +123,8 @@ test("a small load that ends first leaves later watchers waiting for the large l
     machine: member.machine,
     read: (work: Fetching<unknown>) => new Promise((resolve) => finishReads.push(() => resolve(member.run(work)))),
   } as unknown as Node);
-  const load = async (key: string) => previousValues.load([deleteEvent(bytes(key), 4)], () => true);
+  const load = async (key: string) =>
+    previousValues.load(queueOn(member).queue([deleteEvent(bytes(key), 4)]), () => true);
   void load("k-large");
   const small = load("k-small");
   finishReads[1]?.();
@@ -123,9 +143,36 @@ test("a put and a deletion of one key in one revision stay separate events with 
     ]);
 });
 
-test("a watcher gets no previous value after a compaction, even while another watcher holds it", () => {
-  const { load, readEvents, member } = memberWith(["key"], ["before", "after"]);
+test("events that are queued after their compaction lack a previous value only if it is optional", () => {
+  const { load, queue, previousValues, readEvents, member } = memberWith(["key"], ["before", "after"]);
   expect(load(readEvents()).events[0]?.prevKv).toBeDefined();
   member.machine.mvcc.scheduleCompaction(3);
-  expect(load(readEvents()).events[0]?.prevKv).toBeUndefined();
+  expect(load(readEvents())).toBe("compacted");
+  const { events } = previousValues.load(queue(readEvents(), 3), () => true) as EventGroup;
+  expect(events.map(({ prevKv }) => prevKv)).toEqual([undefined]);
+});
+
+test("a compaction waits for the events that were queued before it, and not for later ones", () => {
+  const { queue, pins, previousValues, readEvents, member } = memberWith(["key"], ["before", "after"]);
+  const earlier = queue(readEvents());
+  member.machine.mvcc.scheduleCompaction(3);
+  void pins.waitForExistingPins();
+  queue([]);
+  expect(text((previousValues.load(earlier, () => true) as EventGroup).events[0]?.prevKv?.value)).toBe("before");
+  expect(pins.hasWaiters).toBe(true);
+  earlier.history.release();
+  expect(pins.hasWaiters).toBe(false);
+});
+
+test("queued events stop delaying a compaction after two seconds, once their running read has ended", async () => {
+  const { queue, clock, pins, previousValues, readEvents, member } = memberWith(["key"], ["a", "b"], { isSlow: true });
+  const pending = queue(readEvents());
+  member.machine.mvcc.scheduleCompaction(3);
+  clock.advance(1999);
+  expect(pending.history.oldestRevision).toBe(-1);
+  const read = previousValues.load(pending, () => true);
+  clock.advance(1);
+  expect(pins.count).toBe(1);
+  await read;
+  expect([pins.count, await previousValues.load(pending, () => true)]).toEqual([0, "compacted"]);
 });

@@ -52,6 +52,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
       compatibility: COMPATIBILITIES["3.7"],
       mvcc: {
         currentRevision: 2,
+        compactRevision: -1,
         revisionAt: (_key: Uint8Array, main: number) => ({ main, sub: 0, rowBytes: PREVIOUS_RECORD.length }),
         peek: () => PREVIOUS_RECORD,
         record: () => PREVIOUS_RECORD,
@@ -64,6 +65,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
         if (step.done) return step.value;
       }
     },
+    holdReads: () => ({ release: () => undefined }),
     config: { redirectsClients: true },
     clusterId: 1n,
     selfId: 1n,
