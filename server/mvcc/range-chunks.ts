@@ -5,7 +5,7 @@ import { VersionCollector } from "./version-collector.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";
 import { recordBytes, type KeyVersion } from "./key-version.ts";
 import { buildRangeResponse, type RangeWireResponse } from "./range-wire-response.ts";
-import { recordSorter, rangeLimit, readRevision, sortVersions, recordStripper, type RangeView } from "./range-plan.ts";
+import { rangeLimit, readRevision, recordStripper, type RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
 
 /**
@@ -18,9 +18,6 @@ const CHUNK_BYTES = 1024 * 1024;
  * Reads a range in chunks, in key order and at a single revision. It scans the index in time slices, and holds the
  * versions of only about one slice at a time. Only the last chunk carries the header, `more` and `count`. From the
  * first chunk to the last, the caller must hold a pin, which prevents compactions from deleting the records.
- *
- * A sort target applies only if the whole range fits in one chunk, as etcd's own test suite expects. etcd sorts each
- * chunk by the target, and loses keys as a result.
  */
 export class RangeChunks {
   readonly #view: RangeView;
@@ -62,10 +59,8 @@ export class RangeChunks {
       if (this.#remainingRange) yield;
     }
     const request = this.#request;
-    const chunk = this.#takeChunk();
+    const neededVersions = this.#takeChunk();
     this.#isDone = collector.versions.length === 0 && !this.#remainingRange;
-    const isOnlyChunk = this.#isDone && this.#sentCount === 0;
-    const neededVersions = isOnlyChunk ? yield* sortVersions(chunk, request) : chunk;
     this.#sentCount += neededVersions.length;
     const header = this.#isDone ? revisionHeader(this.#startRevision) : undefined;
     const count = this.#isDone ? collector.count : 0;
@@ -75,7 +70,7 @@ export class RangeChunks {
       more,
       count,
       strip: recordStripper(this.#view, request),
-      sortAndLimit: isOnlyChunk ? recordSorter(request) : undefined,
+      sortAndLimit: undefined,
     };
     return { read: buildRangeResponse(this.#cache, { neededVersions, frame }, this.#cacheAllowance) };
   }

@@ -2,7 +2,7 @@ import type { Caller } from "../../auth/caller.ts";
 import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
-import type { RangeWireResponse } from "../../mvcc/range-wire-response.ts";
+import { readRange, type RangeWireResponse } from "../../mvcc/range-wire-response.ts";
 import { RangeChunks } from "../../mvcc/range-chunks.ts";
 import { StreamedRange } from "../../mvcc/streamed-range.ts";
 import type { Node } from "../../node/node.ts";
@@ -50,12 +50,13 @@ export async function rangeStream(node: Node, access: Access, call: RangeCall): 
     const check = (caller: Caller): void => node.machine.auth.rights.checkRead(caller, request);
     const longCall = new LongCall(call);
     const checkPermission = (): void => access.checkStillReadable(longCall, request);
-    await access.authorizedRead(longCall, check, () => sendChunks(node, request, call, checkPermission));
+    const send = request.sortTarget === SortTarget.KEY ? sendChunks : sendSorted;
+    await access.authorizedRead(longCall, check, () => send(node, request, call, checkPermission));
     return;
   }
 }
 
-/** Rejects custom sort orders and revision filters, with etcd's messages. Chunks are always sent in key order. */
+/** Rejects custom sort orders and revision filters, with etcd's messages. */
 function checkStreamable(request: RangeRequest): void {
   const { sortOrder, sortTarget } = request;
   const isSorted = sortOrder !== SortOrder.NONE && (sortOrder !== SortOrder.ASCEND || sortTarget !== SortTarget.KEY);
@@ -63,6 +64,23 @@ function checkStreamable(request: RangeRequest): void {
   if (hasRevisionBounds(request)) {
     throw new RpcError(Code.UNIMPLEMENTED, "RangeStream does not support revision filters");
   }
+}
+
+/**
+ * Serves a sort target without an order, which etcd accepts. Sorting needs the whole range, so this sends the response of
+ * Range as one message. etcd sorts each chunk by itself, and loses keys as a result.
+ */
+async function sendSorted(
+  node: Node,
+  request: RangeRequest,
+  call: RangeCall,
+  checkPermission: () => void,
+): Promise<void> {
+  refuseIfCorrupt(node);
+  const { mvcc } = node.machine;
+  const message = await node.read(buildChunkMessage(node, request, readRange(mvcc, mvcc, request)), call);
+  checkPermission();
+  if (!call.send(message)) await drainWithTimeout(call, node.clock);
 }
 
 async function sendChunks(

@@ -4,7 +4,6 @@ import { expect, test, vi } from "vitest";
 import { RangeChunks } from "../../../server/mvcc/range-chunks.ts";
 import { StreamedRange } from "../../../server/mvcc/streamed-range.ts";
 import {
-  RangeRequest_SortTarget as SortTarget,
   RangeRequestSchema,
   RangeResponseSchema,
   RangeStreamResponseSchema,
@@ -97,26 +96,6 @@ test("the last chunk is not empty, even if only deleted keys follow a large valu
   member.apply({ deleteRange: { key: bytes("c"), rangeEnd: bytes("d") } });
   expect(readChunks(member, ALL).map(({ kvs }) => kvs.length)).toEqual([1, 1]);
 });
-
-test.each([
-  [SortTarget.VALUE, 1, "cba"],
-  [SortTarget.MOD, 1, "bca"],
-  [SortTarget.VALUE, 400_000, "abc"],
-  [SortTarget.MOD, 400_000, "abc"],
-])(
-  "sort target %i orders values of %i bytes only if they fit in one chunk (etcd's TestKVGetStream)",
-  (sortTarget, length, order) => {
-    const member = new TestMachine();
-    for (const [key, value] of [
-      ["b", "2"],
-      ["c", "1"],
-      ["a", "3"],
-    ] as const)
-      member.put(key, value.repeat(length));
-    const keys = readChunks(member, { ...ALL, sortTarget }).flatMap(({ kvs }) => kvs.map(({ key }) => key));
-    expect(Buffer.concat(keys).toString()).toBe(order);
-  },
-);
 
 test("a streamed chunk encodes to the same bytes as with the generated codec", () => {
   const member = new TestMachine();

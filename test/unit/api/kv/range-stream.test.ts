@@ -40,6 +40,7 @@ function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins): Node {
     clock,
     stats: new NodeStats(),
     holdReads,
+    read: (work: Fetching<unknown>) => member.run(work),
     reserveMemory: () => undefined,
   };
   return { ...components, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
@@ -83,11 +84,14 @@ function openStream(init: MessageInitShape<typeof RangeRequestSchema> = {}, memb
 }
 
 test.each(["VERSION", "CREATE", "MOD", "VALUE"] as const)(
-  "with sort target %s and no sort order, streams all keys in key order",
+  "with sort target %s and no sort order, returns the keys in the order of Range",
   async (target) => {
-    const stream = openStream({ sortTarget: SortTarget[target] });
+    const [member, sortTarget] = [filledMachine(), SortTarget[target]];
+    const stream = openStream({ sortTarget }, member);
     expect(await stream.readAll()).toBe("ok");
-    expect(stream.keys).toEqual(KEYS);
+    const { kvs } = member.range({ key: bytes("k"), rangeEnd: bytes("l"), sortTarget });
+    expect(stream.keys).toEqual(kvs.map(({ key }) => text(key)));
+    expect(stream.keys).not.toEqual(KEYS);
   },
 );
 
