@@ -26,7 +26,10 @@ export function write<T extends ResponseMessage>(
   return access.requireCaller(call).then((caller) => writeAs<T>(node, caller, call, command));
 }
 
-/** Proposes a command as `caller` and waits for its response. As in etcd, the quota is checked before proposing. */
+/**
+ * Proposes a command as `caller` and waits for its response. As in etcd, the quota is checked before proposing. If the
+ * command changes keys but its response cannot be built, the error says so, because the client must not repeat it.
+ */
 export async function writeAs<T extends ResponseMessage>(
   node: Node,
   caller: Caller | undefined,
@@ -44,12 +47,16 @@ export async function writeAs<T extends ResponseMessage>(
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has a response");
   const appliedContext = new AppliedWriteContext(context);
-  const resolved = node.resolve(response, appliedContext);
   try {
-    return finalizeResponse(node, (resolved instanceof Promise ? await resolved : resolved) as T, appliedContext);
+    const resolved = node.resolve(response, appliedContext);
+    const ready = (resolved instanceof Promise ? await resolved : resolved) as T;
+    const finalized = finalizeResponse(node, ready, appliedContext);
+    return finalized instanceof Promise ? await finalized : finalized;
   } catch (error) {
-    if (!(error instanceof DomainError && error.fault === "damaged") || outcome.changes.length === 0) throw error;
-    throw new DomainError("damaged", { detail: `(the write was applied, at revision ${String(outcome.revision)})` });
+    // A canceled call has no client left to tell.
+    if (!(error instanceof DomainError) || error.fault === "canceled" || outcome.changes.length === 0) throw error;
+    const applied = `(the write was applied, at revision ${String(outcome.revision)})`;
+    throw new DomainError(error.fault, { cause: error, detail: `${error.detail ?? ""} ${applied}`.trimStart() });
   }
 }
 

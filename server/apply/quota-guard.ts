@@ -6,8 +6,8 @@ import { quotaCost, type Quota } from "./quota.ts";
 
 /**
  * Emits a quota-exceeded event for a write that does not fit in the quota. The write is still applied, because database
- * sizes differ between members and all members must apply the same writes. The client gets a no-space error, unless a
- * running compaction may still free enough space.
+ * sizes differ between members and all members must apply the same writes. Its client therefore gets the response, where
+ * etcd returns the same no-space error as for a write that it has refused.
  */
 export function quotaGuard(quota: Quota, mvcc: Mvcc): Guard {
   return (next) => (operation, context) => {
@@ -25,5 +25,5 @@ function* withQuotaExceeded(
   event: ApplyEvent & { readonly kind: "quota-exceeded" },
 ): Fetching<ApplyResult> {
   const result = isEvaluated(evaluation) ? evaluation : yield* evaluation;
-  return { ...result, ...(event.isSizeCurrent && { fault: "no-space" }), applyEvents: [...result.applyEvents, event] };
+  return { ...result, applyEvents: [...result.applyEvents, event] };
 }

@@ -29,7 +29,7 @@ export class RangeAllowance {
     if (!this.isUsedUp) return;
     const detail =
       `(${String(MAX_BYTES - this.#remainingBytes)} vs. ${String(MAX_BYTES)}): the ranges of this transaction read at least that many bytes; ` +
-      "give them a limit, or read them outside of the transaction";
+      "read them in pages, outside of the transaction";
     throw new DomainError("response-too-large", { detail });
   }
 }

@@ -90,7 +90,10 @@ async function parseInWorker(typeName: string, text: string, context?: JsonJobCo
 
 async function toJsonInWorker(typeName: string, content: Uint8Array, context?: JsonJobContext): Promise<string> {
   if (content.length > MAX_JSON_RESPONSE_BYTES)
-    throw new RpcError(Code.RESOURCE_EXHAUSTED, "the response is too large for JSON: request less data, or use gRPC");
+    throw new RpcError(
+      Code.RESOURCE_EXHAUSTED,
+      "the response is too large for JSON: read less data, or use gRPC (any write in the request was applied)",
+    );
   const result = await thread.convert({ typeName, content }, context);
   if ("failure" in result) throw new Error(result.failure);
   return result.content as string;

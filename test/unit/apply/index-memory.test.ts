@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
 import { checkDeletionSize, deletesRange } from "../../../server/apply/deletion-size.ts";
+import type { Outcome } from "../../../server/apply/outcome.ts";
 import { StateMachine } from "../../../server/apply/state-machine.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { ValueCache } from "../../../server/mvcc/value-cache.ts";
@@ -16,6 +17,10 @@ const SMALL_MEMORY = { dataMemoryBytes: 128 * 1024 };
 
 function nthKey(n: number): string {
   return String(n).padStart(5, "0");
+}
+
+function exceedsQuota({ applyEvents }: Outcome): boolean {
+  return applyEvents.some(({ kind }) => kind === "quota-exceeded");
 }
 
 /** Returns a machine with `keys` keys, written without a quota check. */
@@ -36,24 +41,21 @@ test.each([
 ])("without a quota, %s reach the memory limit within %i writes", (_, maxWrites, write) => {
   const member = new TestMachine(SMALL_MEMORY);
   let n = 0;
-  while (n < maxWrites && write(member, n).fault === undefined) n++;
+  while (n < maxWrites && !exceedsQuota(write(member, n))) n++;
   expect(n).toBeGreaterThan(maxWrites / 4);
-  expect(write(member, n + 1)).toMatchObject({
-    fault: "no-space",
-    applyEvents: expect.arrayContaining([expect.objectContaining({ kind: "quota-exceeded" })]),
-  });
+  expect(exceedsQuota(write(member, n + 1))).toBe(true);
 });
 
 test("deleting and compacting free all memory, and writes succeed again", () => {
   const member = filledMachine(5000);
   member.apply({ leaseGrant: { ID: 1n, TTL: 9n } });
-  expect(member.put("leased", "", 1n).fault).toBe("no-space");
+  expect(exceedsQuota(member.put("leased", "", 1n))).toBe(true);
   expect(member.delete("0", "9").fault).toBeUndefined();
   member.compact(member.apply({ leaseRevoke: { ID: 1n } }).revision);
   expect(member.machine.lessor.memory.bytes).toBe(0);
   member.machine.mvcc.index.compact("", Infinity, 10, []);
   expect(member.machine.indexMemory.usedBytes).toBe(new TestMachine().machine.indexMemory.usedBytes);
-  expect(member.put("key", "").fault).toBeUndefined();
+  expect(exceedsQuota(member.put("key", ""))).toBe(false);
 });
 
 test("deleting scattered keys frees memory, and the other keys keep their history", () => {

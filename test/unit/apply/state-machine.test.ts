@@ -748,11 +748,11 @@ describe("alarms and quota", () => {
     expect(member.put("1st", "a".repeat(64)).fault).toBeUndefined();
     let puts = 0;
     let outcome = member.put("2nd", "b".repeat(4096));
-    for (; outcome.fault === undefined; puts++) outcome = member.put("2nd", "b".repeat(4096));
+    for (; outcome.applyEvents.length === 0; puts++) outcome = member.put("2nd", "b".repeat(4096));
     expect(puts).toBeGreaterThan(2);
     expect(puts).toBeLessThan(10);
-    expect(outcome).toMatchObject({ fault: "no-space", applyEvents: [{ kind: "quota-exceeded" }] });
-    // The write still takes effect, because the other members apply it too.
+    expect(outcome).toMatchObject({ fault: undefined, applyEvents: [{ kind: "quota-exceeded" }] });
+    // The write still takes effect and succeeds, because the other members apply it too.
     expect(outcome.changes).toHaveLength(1);
     member.apply({ alarm: { action: AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE } });
     expect(member.put("3rd", "c").fault).toBe("no-space");

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { decodeRequest } from "../../../server/gateway/json-codec.ts";
+import { decodeRequest, encodedResponseToJson } from "../../../server/gateway/json-codec.ts";
 import { Lease, type LeaseGrantRequest } from "../../../server/proto/gen/rpc_pb.js";
 import { bindService, type Implementation } from "../../../server/rpc/service.ts";
 
@@ -19,4 +19,9 @@ test.each([
 test("rejects a number that does not fit in 64 bits", async () => {
   if (!grant) throw new Error("the service has no methods");
   await expect(decodeRequest(grant, '{"ID":99999999999999999999}', 1000)).rejects.toThrow(/99999999999999999999/);
+});
+
+test("the error for a response that is too large for JSON says that a write was applied", async () => {
+  const response = new Uint8Array(384 * 1024 * 1024 + 1);
+  await expect(encodedResponseToJson(grant, response)).rejects.toThrow("any write in the request was applied");
 });

@@ -180,7 +180,7 @@ test.each([
   ["Put", failing("stopped", proposing), "shop", "Unknown"],
   ["Put", failing("canceled"), "shop", "Failed"],
   ["Put", failing("request-too-large", proposing), "shop", "Failed"],
-  ["Put", failing("no-space", changing(["/a"], false)), "shop", "OK"],
+  ["Put", failing("damaged", changing(["/a"], false)), "shop", "OK"],
   ["DeleteRange", changing([]), "shop", "Unchanged"],
   ["MemberRemove", failing("timeout"), "root", "Unknown"],
   ["UserDelete", failing("user-not-found"), "root", "Failed"],
