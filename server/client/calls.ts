@@ -50,10 +50,10 @@ const CONNECT_TIMEOUT_MS = 1000;
 const MIN_ATTEMPT_MS = 500;
 
 /**
- * The maximum nesting depth of messages in a response. A Txn response nests two messages per level, and etcd allows 128
+ * The maximum nesting depth of messages in a response. A Txn response nests two messages per level, and a member allows 150
  * levels.
  */
-const MAX_RESPONSE_DEPTH = 300;
+const MAX_RESPONSE_DEPTH = 302;
 
 /** The path of a gRPC method, with its request encoder and response decoder. */
 export interface Codec<I extends DescMessage, O extends DescMessage> {

@@ -26,7 +26,7 @@ export function checkStructure(text: string): void {
       index = end - 1;
     } else if (character === "{" || character === "[") {
       if (openContainers.push(character === "{" ? new Set() : undefined) > MAX_NESTING)
-        throw new Error("exceeded max depth");
+        throw new Error(`exceeded max depth (JSON may be nested ${String(MAX_NESTING)} deep)`);
     } else if (character === "}" || character === "]") openContainers.pop();
     else if (character === ":") addName(openContainers.at(-1), text.slice(start, end));
   }

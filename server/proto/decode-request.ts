@@ -1,8 +1,14 @@
-import { fromBinary, type BinaryReadOptions, type DescMessage, type MessageShape } from "@bufbuild/protobuf";
+import { fromBinary, type DescMessage, type MessageShape } from "@bufbuild/protobuf";
+import { DomainError } from "../base/domain-error.ts";
 import { scanMessage } from "./message-scan.ts";
 
 /** A field number that no message with a oneof uses. Its tag fits in one byte, so it can overwrite any other tag. */
 export const UNUSED_FIELD = 15;
+
+/** Only transactions are recursive. etcd's default limit on operations allows 128 levels of them. */
+const MAX_TXN_LEVELS = 150;
+/** Each level has a transaction and an operation, and the last operation has a request. */
+const MAX_MESSAGE_LEVELS = 2 * MAX_TXN_LEVELS + 1;
 
 /** The bit that marks a varint as continuing in the next byte. */
 const CONTINUATION_BIT = 0x80;
@@ -12,12 +18,11 @@ const CONTINUATION_BIT = 0x80;
  * wire type is an error. If a oneof is set more than once, the last value wins, and earlier values are not merged into
  * it. Throws if the bytes are not a valid message of this type.
  */
-export function decodeRequest<T extends DescMessage>(
-  type: T,
-  bytes: Uint8Array,
-  options?: Partial<BinaryReadOptions>,
-): MessageShape<T> {
-  const { replacedTags } = scanMessage(type, bytes);
+export function decodeRequest<T extends DescMessage>(type: T, bytes: Uint8Array): MessageShape<T> {
+  const { levels, replacedTags } = scanMessage(type, bytes);
+  if (levels > MAX_MESSAGE_LEVELS)
+    throw new DomainError("too-many-ops", { detail: `(transactions may be nested ${String(MAX_TXN_LEVELS)} deep)` });
+  const options = { recursionLimit: MAX_MESSAGE_LEVELS };
   if (replacedTags.length === 0) return fromBinary(type, bytes, options);
   const patched = Uint8Array.from(bytes);
   // Turn each overridden oneof field into an unknown field, which the decoder skips.

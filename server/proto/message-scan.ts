@@ -26,6 +26,8 @@ export interface MessageScan {
   readonly hasTooManyObjects: boolean;
   /** The estimated memory that the decoded message uses. */
   readonly decodedBytes: number;
+  /** The number of levels of messages, including the outermost one. Counting stops at `MAX_DEPTH`. */
+  readonly levels: number;
   /** The offsets of the tags of oneof fields that are overridden by a later field of the same oneof. */
   readonly replacedTags: readonly number[];
 }
@@ -42,10 +44,11 @@ export function hasTooManyObjects(type: DescMessage, bytes: Uint8Array): boolean
 export function scanMessage(type: DescMessage, bytes: Uint8Array): MessageScan {
   const scanner = new MessageScanner(bytes);
   scanner.scanFields(type, bytes.length, 0);
-  const { objectCount, replacedTags } = scanner;
+  const { objectCount, levels, replacedTags } = scanner;
   return {
     hasTooManyObjects: objectCount > MAX_OBJECTS,
     decodedBytes: bytes.length + objectCount * OBJECT_BYTES,
+    levels,
     replacedTags,
   };
 }
@@ -53,6 +56,7 @@ export function scanMessage(type: DescMessage, bytes: Uint8Array): MessageScan {
 /** Scans the fields of an encoded message once. */
 class MessageScanner {
   objectCount = 0;
+  levels = 0;
   readonly replacedTags: number[] = [];
   readonly #bytes: Uint8Array;
   #offset = 0;
@@ -63,6 +67,7 @@ class MessageScanner {
 
   scanFields(type: DescMessage, limit: number, depth: number): void {
     const fields = fieldsByNumber(type);
+    this.levels = Math.max(this.levels, depth + 1);
     let oneofTagOffset: number | undefined;
     while (this.#offset < limit && this.objectCount <= MAX_OBJECTS) {
       const tagOffset = this.#offset;

@@ -17,19 +17,14 @@ import { WireError } from "./wire-error.ts";
 import { WireReader } from "./wire.ts";
 
 /**
- * The protobuf recursion limit for a client's transaction. Each nested transaction adds two levels of messages, and
- * etcd's operation limit allows 128 nested transactions.
- */
-const MAX_TXN_DEPTH = 300;
-/**
  * The protobuf recursion limit for a log entry, which wraps the transaction in another message. It is higher than
- * `MAX_TXN_DEPTH`, because every member must be able to decode any request that was accepted.
+ * the limit of `decodeRequest`, because every member must be able to decode any request that was accepted.
  */
 const MAX_ENTRY_DEPTH = 1000;
 
 /** Decodes a transaction from a client. */
 export function decodeTxn(bytes: Uint8Array): TxnRequest {
-  return tryFastDecode(bytes, readTxn) ?? decodeRequest(TxnRequestSchema, bytes, { recursionLimit: MAX_TXN_DEPTH });
+  return tryFastDecode(bytes, readTxn) ?? decodeRequest(TxnRequestSchema, bytes);
 }
 
 /**
@@ -45,7 +40,7 @@ export function* decodeTxnInSlices(bytes: Uint8Array): Slices<TxnRequest> {
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
   }
-  if (!fastResult) return decodeRequest(TxnRequestSchema, bytes, { recursionLimit: MAX_TXN_DEPTH });
+  if (!fastResult) return decodeRequest(TxnRequestSchema, bytes);
   // No encoding of a transaction is shorter than this codec's.
   if (progress.items >= ITEMS_PER_SLICE)
     cacheEncodedTxn(fastResult, yield* encodeTxnInSlices(fastResult, bytes.length));

@@ -38,7 +38,7 @@ test("any txn that is accepted from a client can be decoded from the log, where 
 
 test("rejects a message that is nested too deeply", () => {
   const bytes = toBinary(TxnRequestSchema, create(TxnRequestSchema, nested(600)));
-  expect(() => decodeTxn(bytes)).toThrow("recursion");
+  expect(() => decodeTxn(bytes)).toThrow("too-many-ops");
 });
 
 test.each([
