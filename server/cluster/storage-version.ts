@@ -16,7 +16,7 @@ import type { WriteBuffer } from "../backend/write-buffer.ts";
  * The cluster version while the versions of some members are still unknown (etcd's MinClusterVersion). The storage
  * version is never updated to it.
  */
-const UNDECIDED_CLUSTER_VERSION = "3.0.0";
+export const UNDECIDED_CLUSTER_VERSION = "3.0.0";
 
 /** The result of updating the storage version to the cluster version. */
 export type StorageVersionStep =

@@ -61,6 +61,7 @@ function memberSection(settings: Settings) {
     dataDir: settings.get("data-dir") || `${name}.etcd`,
     walDir: settings.get("wal-dir") || undefined,
     compatibility: settings.compatibility,
+    keepsClusterVersion: !settings.isSet("compatibility"),
     convertsEtcdData: settings.get("convert-etcd-data"),
     dropsV2Data: settings.get("v2-deprecation") === "write-only-skip-check",
     checksDataDir: settings.get("check-data-dir"),

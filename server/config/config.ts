@@ -44,6 +44,8 @@ export interface Config {
   /** Whether to skip fsync. A power failure can then lose acknowledged writes. */
   readonly unsafeNoFsync: boolean;
   readonly compatibility: Compatibility;
+  /** Whether the mode is only the default, which is no request to upgrade an existing cluster. */
+  readonly keepsClusterVersion: boolean;
   readonly convertsEtcdData: boolean;
   /** Whether a conversion drops the v2 data of etcd 3.5, instead of refusing it. */
   readonly dropsV2Data: boolean;

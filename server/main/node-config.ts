@@ -29,6 +29,7 @@ export function nodeConfig(config: Config): NodeConfig {
     valueFiles: config.valueFiles,
     bootstrapDefragBytes: config.bootstrapDefragThresholdMegabytes * MEGABYTE || undefined,
     compatibility: config.compatibility,
+    keepsClusterVersion: config.keepsClusterVersion,
     hasFastKeepAlive: config.featureGates.FastLeaseKeepAlive,
     prefersRevocations: config.featureGates.PriorityRequest,
     hasFastElection: config.featureGates.FastElection,

@@ -60,8 +60,9 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
   }
 }
 
-/** A member that joins has no data from which to take its mode, so replacing every member would upgrade the cluster. */
-function warnOfUpgrade(machine: StateMachine, { compatibility }: Config, logger: Logger): void {
+/** Says what the member's --compatibility will do to its cluster. */
+function warnOfUpgrade(machine: StateMachine, { compatibility, keepsClusterVersion }: Config, logger: Logger): void {
+  if (keepsClusterVersion) return;
   const release = dataRelease(machine);
   const note = release && machine.membership.members.length > 1 && upgradeNote(release, compatibility);
   if (note) logger.warn("this member's mode is newer than its cluster's version", { advice: note });

@@ -44,6 +44,8 @@ export interface NodeConfig {
   /** The member defragments at startup if that frees at least this many bytes. Undefined disables this. */
   readonly bootstrapDefragBytes?: number | undefined;
   readonly compatibility: Compatibility;
+  /** Whether the member keeps an older cluster at its version, although its mode is newer. */
+  readonly keepsClusterVersion?: boolean | undefined;
   /** Whether the feature gate FastLeaseKeepAlive is enabled. */
   readonly hasFastKeepAlive: boolean;
   /**

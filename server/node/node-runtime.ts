@@ -91,13 +91,13 @@ export class NodeRuntime {
     this.#applyQueue = this.#makeApplyQueue();
     this.#log = this.#openLog();
     const { selfId, clusterId, replica } = recovered;
-    const { clock, logger, onFatal: onFailure } = dependencies;
+    const { clock, logger, onVersion, onFatal: onFailure } = dependencies;
     const shared = { selfId, replica, leadership, clock, calls: this.#calls, logger, propose: this.#propose };
     const catchUp = (): Promise<void> => this.#requests.readBarrier.wait();
     const { requestTimeoutMs, electionTimeoutMs } = this.#requests;
     this.#spaceAlarm = new SpaceAlarm({ ...shared, ...this.#state, requestTimeoutMs, catchUp });
     this.#effects = this.#makeEffects();
-    this.#versionMonitor = new VersionMonitor({ ...shared, log: this.#log, onVersion: dependencies.onVersion });
+    this.#versionMonitor = new VersionMonitor({ ...config, ...shared, log: this.#log, onVersion });
     const leaseOptions = this.#leaseOptions();
     this.#leases = new LeaseRequests(leaseOptions);
     this.#leaseExpiry = new LeaseExpiry(leaseOptions);
@@ -305,6 +305,7 @@ export class NodeRuntime {
         replica,
         initialMembers: peers,
         failureCheck: this.#failureCheck,
+        offeredVersion: () => this.#versionMonitor.offeredMode().version,
         leases: () => this.#leases,
         changes: () => this.#memberChanges,
         linearizable: () => readBarrier.wait(),

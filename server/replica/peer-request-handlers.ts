@@ -25,6 +25,8 @@ export interface PeerRequestHandlersOptions {
   readonly leases: () => LeaseRequests;
   readonly changes: () => MemberChanges;
   readonly linearizable: () => Promise<void>;
+  /** Returns the version to which this member lets the leader raise the cluster. */
+  readonly offeredVersion: () => string;
 }
 
 /** Creates the handlers that respond to peers' requests from the replicated state. */
@@ -34,7 +36,7 @@ export function createPeerRequestHandlers(options: PeerRequestHandlersOptions): 
   return {
     members: async () => currentMembers(options),
     version: async () => ({
-      etcdserver: replica.machine.compatibility.version,
+      etcdserver: options.offeredVersion(),
       etcdcluster: membership().clusterVersion ?? "not_decided",
       storage: replica.machine.storageVersion.detected ?? "unknown",
       kvorum: KVORUM_VERSION,

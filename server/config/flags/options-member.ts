@@ -299,8 +299,8 @@ export const MEMBER_OPTIONS = [
     status: "works",
     help:
       "The etcd release to be compatible with: 3.6 or 3.7. After all members run " +
-      '3.7, use "etcdctl downgrade" to return to 3.6. By default, a member that was converted from etcd keeps ' +
-      "its cluster's version.",
+      '3.7, use "etcdctl downgrade" to return to 3.6. Without this flag, an existing cluster keeps ' +
+      "its version.",
   },
   {
     name: "connection-threads",

@@ -2,6 +2,7 @@ import { COMPATIBILITIES } from "../../base/compatibility.ts";
 import { formatStoredVersion } from "../../base/minor-version.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import { CLUSTER, META } from "../../backend/buckets.ts";
+import { UNDECIDED_CLUSTER_VERSION } from "../../cluster/storage-version.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 
 /** The etcd versions after 3.6 whose stored data has the same format as that of 3.6, apart from the version number. */
@@ -20,10 +21,12 @@ export function isNewerVersionRow(row: SnapshotRow): boolean {
 }
 
 /**
- * Rewrites a snapshot's version rows from 3.7 to 3.6, so that every member can start from it. Members in 3.7 mode raise
- * the version again. Other rows are returned unchanged.
+ * Rewrites a snapshot's storage version from 3.7 to 3.6, so that every member can start from it. The cluster version becomes
+ * undecided instead, so that the members' modes decide it as in a new cluster. Other rows are returned unchanged.
  */
 export function downgradeVersionRow(row: SnapshotRow): SnapshotRow {
   if (!isNewerVersionRow(row)) return row;
-  return { ...row, value: Buffer.from(formatStoredVersion(COMPATIBILITIES["3.6"].release)) };
+  const version =
+    row.bucket === "cluster" ? UNDECIDED_CLUSTER_VERSION : formatStoredVersion(COMPATIBILITIES["3.6"].release);
+  return { ...row, value: Buffer.from(version) };
 }

@@ -3,9 +3,16 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Log } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { PeerCalls, PeerVersion } from "../../ports/network.ts";
+import { COMPATIBILITIES, type Compatibility } from "../../base/compatibility.ts";
 import type { NodeId } from "../../base/ids.ts";
-import { formatStoredVersion, type MinorVersion } from "../../base/minor-version.ts";
+import {
+  formatStoredVersion,
+  isOlderVersion,
+  parseStoredVersion,
+  type MinorVersion,
+} from "../../base/minor-version.ts";
 import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
+import { UNDECIDED_CLUSTER_VERSION } from "../../cluster/storage-version.ts";
 import { LEADER_WORK_CONTEXT, type RequestContext } from "../proposals.ts";
 import type { Leadership } from "../../consensus/leadership.ts";
 import type { Command } from "../command.ts";
@@ -16,8 +23,6 @@ export const POLL_INTERVAL_MS = 4000;
 const PEER_TIMEOUT_MS = 1000;
 /** The bytes of the log that are scanned at a time. */
 const PAGE_BYTES = 1024 * 1024;
-/** The cluster version that a new cluster starts with if some members are unreachable. */
-const LOWEST_VERSION = "3.0.0";
 
 export interface VersionMonitorOptions {
   readonly selfId: NodeId;
@@ -28,6 +33,7 @@ export interface VersionMonitorOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly propose: (command: Command, caller?: undefined, context?: RequestContext) => Promise<unknown>;
+  readonly keepsClusterVersion?: boolean | undefined;
   /** Called when a cluster version is applied, and at each poll, because a snapshot can bring one too. It must not reject. */
   readonly onVersion?: ((machine: StateMachine) => Promise<void>) | undefined;
 }
@@ -40,6 +46,8 @@ export class VersionMonitor {
   readonly #options: VersionMonitorOptions;
   readonly #timer: Timer;
   #isPolling = false;
+  /** The newest cluster version that this process has seen, to which a canceled downgrade must return. */
+  #newestVersion: MinorVersion | undefined;
   /**
    * Whether this member was confirmed as leader while a poll was running. If so, it must decide the cluster version
    * after that poll.
@@ -71,6 +79,25 @@ export class VersionMonitor {
     this.#isDecisionPending = false;
   }
 
+  /**
+   * Returns the mode that this member reports to its peers. Every leader, also an etcd, raises the cluster to the lowest
+   * such report. A member that was not asked to upgrade therefore reports the oldest mode that its cluster allows.
+   */
+  offeredMode(): Compatibility {
+    const { compatibility, membership } = this.#options.replica.machine;
+    const kept = this.#noteClusterVersion();
+    // A downgrade ends once every member reports the older release, so it needs the true mode.
+    if (!kept || this.#options.keepsClusterVersion !== true || membership.downgrade.isEnabled) return compatibility;
+    return Object.values(COMPATIBILITIES).find(({ release }) => !isOlderVersion(release, kept)) ?? compatibility;
+  }
+
+  /** Returns the newest cluster version so far, or undefined if the cluster has not decided on one. */
+  #noteClusterVersion(): MinorVersion | undefined {
+    const { clusterVersion = UNDECIDED_CLUSTER_VERSION } = this.#options.replica.machine.membership;
+    if (clusterVersion === UNDECIDED_CLUSTER_VERSION) return this.#newestVersion;
+    return (this.#newestVersion = newerOf(this.#newestVersion, parseStoredVersion(clusterVersion)));
+  }
+
   /** Decides the cluster version, either now or after the running poll. */
   #decideSoon(): void {
     this.#isDecisionPending = this.#isPolling;
@@ -100,6 +127,7 @@ export class VersionMonitor {
    */
   async updateStorage(): Promise<void> {
     const { replica, logger } = this.#options;
+    this.#noteClusterVersion();
     const { clusterVersion: targetClusterVersion } = replica.machine.membership;
     const requiredVersion = replica.machine.storageVersion.isDowngradeTo(targetClusterVersion)
       ? await this.#versionRequiredByLog()
@@ -188,7 +216,7 @@ export class VersionMonitor {
     const versions = await this.#fetchSortedVersions();
     const [lowest] = versions;
     const { clusterVersion: current, downgrade } = replica.machine.membership;
-    if (current === undefined) await this.#propose({ clusterVersionSet: { ver: lowest ?? LOWEST_VERSION } });
+    if (current === undefined) await this.#propose({ clusterVersionSet: { ver: lowest ?? UNDECIDED_CLUSTER_VERSION } });
     else if (downgrade.isEnabled) await this.#advanceDowngrade(downgrade.targetVersion, current, versions.at(-1));
     else if (lowest !== undefined && compareVersions(lowest, current) > 0) {
       await this.#propose({ clusterVersionSet: { ver: lowest } });
@@ -211,7 +239,7 @@ export class VersionMonitor {
    * respond.
    */
   async #fetchSortedVersions(): Promise<readonly string[]> {
-    const versions = [formatStoredVersion(this.#options.replica.machine.compatibility.release)];
+    const versions = [formatStoredVersion(this.offeredMode().release)];
     for (const response of await this.#fetchVersions()) {
       if (!response) return [];
       versions.push(`${response.etcdserver.split(".").slice(0, 2).join(".")}.0`);

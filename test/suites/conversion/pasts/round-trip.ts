@@ -111,7 +111,7 @@ export class RoundTrip {
     this.#past.events.push("a replaced member");
     const { cluster, release } = this.#past;
     await cluster.replaceLast(this.#kvorum);
-    if (release.minor < 7) await cluster.members.at(-1).logged("To stay on 3.6, set --compatibility=3.6", 30_000);
+    await cluster.waitForVersion(Math.max(6, release.minor));
   }
 
   async #goBack(member: ClusterMember, end = this.#past.pick(["stop", "kill"])): Promise<void> {
