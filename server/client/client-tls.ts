@@ -41,6 +41,14 @@ export function channelCredentials(tls: ClientTls | ClientTlsFiles, name: string
     checkServerIdentity: (_requestedName: string, certificate: Parameters<typeof checkServerIdentity>[1]) =>
       checkServerIdentity(name, certificate),
   };
+  const given = new Set(Object.entries(tls).flatMap(([option, value]) => (value === undefined ? [] : [option])));
+  const ignored = (given.has("caFile") ? ["ca", "cert", "key"] : ["certFile", "keyFile"]).find((option) =>
+    given.has(option),
+  );
+  if (ignored !== undefined)
+    throw new TypeError(
+      `tls takes either caFile with certFile and keyFile, or ca, cert and key, and would ignore ${ignored}`,
+    );
   if ("caFile" in tls) return reloadingCredentials(tls, verification);
   const { ca, cert, key } = tls;
   return credentials.createSsl(toPemBuffer(ca), toPemBuffer(key), toPemBuffer(cert), verification);

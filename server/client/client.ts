@@ -47,6 +47,8 @@ export interface ClientOptions {
    */
   readonly endpoints: readonly string[];
   readonly tls?: ClientTls | ClientTlsFiles;
+  /** Accepts `http://` endpoints beside `tls`, for a cluster in which only some members have TLS. */
+  readonly allowsPlaintext?: boolean;
   /** The user to authenticate as. The client logs in again whenever the server rejects its token. */
   readonly user?: UserLogin;
   /** The pings that detect dead connections. Defaults to one ping every 10 seconds, with a timeout of 5 seconds. */

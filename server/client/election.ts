@@ -13,6 +13,7 @@ import type { CallOptions, ResponseStream } from "./calls.ts";
 import type { KeptLease, LeaseClient } from "./kept-lease.ts";
 import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";
 import { resumingStream } from "./resuming-stream.ts";
+import { decodeText, encodeText } from "./text-bytes.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
 /** The part of `Client` that elections use. */
@@ -57,7 +58,7 @@ export async function campaign(
   options: TurnOptions = {},
   timing: Timing = realTiming,
 ): Promise<Leadership> {
-  const request = { name: encodeUtf8(name), value: encodeUtf8(value) };
+  const request = { name: encodeText(name), value: encodeText(value) };
   const sendCampaign = (lease: bigint, callOptions: CallOptions): Promise<CampaignResponse> =>
     client.election.campaign({ ...request, lease }, callOptions);
   const { lease, response } = await acquireWithLease(client, options, sendCampaign, timing);
@@ -71,7 +72,7 @@ function makeLeadership(client: ElectionClient, lease: KeptLease, leader: Leader
     leaseId: lease.id,
     lost: lease.lost,
     proclaim: async (value) => {
-      await client.election.proclaim({ ...(leader && { leader }), value: encodeUtf8(value) });
+      await client.election.proclaim({ ...(leader && { leader }), value: encodeText(value) });
     },
     resign,
     [Symbol.asyncDispose]: resign,
@@ -84,7 +85,7 @@ const NO_LEADER = "election: no leader";
 /** Returns the current leader of the election `name`, or undefined if it has none. */
 export async function currentLeader(client: ElectionClient, name: string): Promise<Leader | undefined> {
   try {
-    return toLeader((await client.election.leader({ name: encodeUtf8(name) })).kv);
+    return toLeader((await client.election.leader({ name: encodeText(name) })).kv);
   } catch (error) {
     if (error instanceof RpcError && error.message.includes(NO_LEADER)) return undefined;
     throw error;
@@ -114,7 +115,7 @@ export async function* observeLeaders(
 
 /** Yields the leaders that one Observe stream reports. */
 async function* observeOnce(client: ElectionClient, name: string, signal?: AbortSignal): AsyncGenerator<Leader, void> {
-  const stream = client.election.observe({ name: encodeUtf8(name) });
+  const stream = client.election.observe({ name: encodeText(name) });
   const cancel = (): void => stream.cancel();
   signal?.addEventListener("abort", cancel);
   try {
@@ -130,9 +131,5 @@ async function* observeOnce(client: ElectionClient, name: string, signal?: Abort
 
 function toLeader(kv: KeyValue | undefined): Leader | undefined {
   if (kv === undefined) return undefined;
-  return { value: new TextDecoder().decode(kv.value), leaseId: kv.lease, revision: Number(kv.modRevision) };
-}
-
-function encodeUtf8(text: string): Uint8Array {
-  return new TextEncoder().encode(text);
+  return { value: decodeText(kv.value), leaseId: kv.lease, revision: Number(kv.modRevision) };
 }

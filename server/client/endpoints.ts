@@ -24,6 +24,7 @@ export interface EndpointsOptions {
    */
   readonly endpoints: readonly string[];
   readonly tls?: ClientTls | ClientTlsFiles | undefined;
+  readonly allowsPlaintext?: boolean | undefined;
   readonly keepalive?: Keepalive | undefined;
   readonly ignoresProxy?: boolean | undefined;
 }
@@ -51,15 +52,26 @@ export class Endpoints {
   readonly #channels: readonly Channel[];
   #current = 0;
 
-  constructor({ endpoints, tls, keepalive = DEFAULT_KEEPALIVE, ignoresProxy = false }: EndpointsOptions) {
+  constructor({
+    endpoints,
+    tls,
+    allowsPlaintext = false,
+    keepalive = DEFAULT_KEEPALIVE,
+    ignoresProxy = false,
+  }: EndpointsOptions) {
     if (endpoints.length === 0) throw new TypeError("a client needs at least one endpoint");
+    const plaintext = tls && !allowsPlaintext ? endpoints.find(isPlaintextUrl) : undefined;
+    if (plaintext !== undefined)
+      throw new TypeError(
+        `the endpoint ${plaintext} is plaintext, but tls is set: use https:// or unixs://, or leave tls out`,
+      );
     const commonOptions = {
       ...CHANNEL_OPTIONS,
       "grpc.keepalive_time_ms": keepalive.timeMs,
       "grpc.keepalive_timeout_ms": keepalive.timeoutMs,
     };
     this.#channels = endpoints.map((endpoint) => {
-      const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !/^(http|unix):/.test(endpoint));
+      const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !isPlaintextUrl(endpoint));
       const target = grpcTarget(endpoint);
       // grpc-js would send even loopback connections through $https_proxy. Go clients never do.
       const channelOptions =
@@ -113,6 +125,11 @@ export class Endpoints {
   close(): void {
     for (const channel of this.#channels) channel.close();
   }
+}
+
+/** Checks whether an endpoint's scheme rules out TLS. */
+export function isPlaintextUrl(endpoint: string): boolean {
+  return /^(http|unix):/.test(endpoint);
 }
 
 function grpcTarget(endpoint: string): string {

@@ -1,8 +1,12 @@
 import type { KeyValue } from "../proto/gen/kv_pb.js";
+import { decodeText } from "./text-bytes.ts";
 
 /** A key with its value and metadata, as a `KeySpace` returns it. */
 export class Entry {
-  /** The key, without the prefix of the key space. */
+  /**
+   * The key, without the prefix of the key space. A byte that is not UTF-8 appears as a character from U+DC80 to U+DCFF,
+   * which the client writes as that byte again.
+   */
   readonly key: string;
   readonly value: Uint8Array;
   /** The revision at which the key was last modified. `createRevision` is the one at which it was created. */
@@ -14,7 +18,7 @@ export class Entry {
   readonly leaseId: bigint;
 
   constructor(kv: KeyValue, prefixBytes: number) {
-    this.key = new TextDecoder().decode(kv.key.subarray(prefixBytes));
+    this.key = decodeText(kv.key.subarray(prefixBytes));
     this.value = kv.value;
     this.modRevision = Number(kv.modRevision);
     this.createRevision = Number(kv.createRevision);
@@ -22,13 +26,13 @@ export class Entry {
     this.leaseId = kv.lease;
   }
 
-  /** The value, decoded as UTF-8. */
+  /** The value, decoded in the same way as `key`. */
   get text(): string {
-    return new TextDecoder().decode(this.value);
+    return decodeText(this.value);
   }
 
   /** Parses the value as JSON. Throws a SyntaxError if it is not valid JSON. */
   json(): unknown {
-    return JSON.parse(this.text);
+    return JSON.parse(this.text.replace(/^\ufeff/, ""));
   }
 }

@@ -3,6 +3,7 @@ import type { LockRequestSchema, LockResponse } from "../proto/gen/v3lock_pb.js"
 import type { CallOptions } from "./calls.ts";
 import type { LeaseClient } from "./kept-lease.ts";
 import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";
+import { encodeText } from "./text-bytes.ts";
 import { realTiming, type Timing } from "./timing.ts";
 
 /** The part of `Client` that a lock uses. */
@@ -41,7 +42,7 @@ export async function acquireLock(
   options: TurnOptions = {},
   timing: Timing = realTiming,
 ): Promise<HeldLock> {
-  const nameBytes = new TextEncoder().encode(name);
+  const nameBytes = encodeText(name);
   const sendLock = (lease: bigint, callOptions: CallOptions): Promise<LockResponse> =>
     client.lock.lock({ name: nameBytes, lease }, callOptions);
   const { lease, response } = await acquireWithLease(client, options, sendLock, timing);

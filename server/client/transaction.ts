@@ -5,6 +5,7 @@ import {
   type CompareSchema,
   type RequestOpSchema,
 } from "../proto/gen/rpc_pb.js";
+import { encodeText } from "./text-bytes.ts";
 
 /**
  * A condition of a transaction. It tests whether a key exists, has a given value, or was last modified at a given
@@ -74,5 +75,5 @@ export function toRequestOp(operation: Operation, keyEncoder: KeyEncoder): Messa
 
 /** Encodes a string as UTF-8, and returns bytes unchanged. */
 export function valueBytes(value: string | Uint8Array): Uint8Array {
-  return typeof value === "string" ? new TextEncoder().encode(value) : value;
+  return typeof value === "string" ? encodeText(value) : value;
 }

@@ -19,6 +19,8 @@ export class RegistryClient implements Registry {
     this.#options = options;
     this.#client = new Client({
       endpoints,
+      // etcd starts with such a list.
+      allowsPlaintext: true,
       keepalive: { timeMs, timeoutMs },
       ...(clientTls && { tls: clientTls }),
       ...(user && { user }),

@@ -4,6 +4,7 @@ import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import type { ClientTls } from "../../client/client-tls.ts";
 import type { ClientOptions } from "../../client/client.ts";
+import { isPlaintextUrl } from "../../client/endpoints.ts";
 import type { UserLogin } from "../../client/login.ts";
 import { parseDuration } from "../../config/values/duration.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
@@ -22,6 +23,11 @@ export async function clientOptions(flags: ConnectionFlags): Promise<CommandOpti
   const endpoints = parseEndpoints(flags.endpoints ?? DEFAULT_ENDPOINT);
   const timeoutMs = parseTimeoutMs(flags.commandTimeout ?? "5s");
   const tls = loadTls(flags);
+  const plaintext = tls && endpoints.find(isPlaintextUrl);
+  if (plaintext !== undefined)
+    throw invalidFlagError(
+      `--endpoints: ${plaintext} is plaintext, but a TLS flag or its variable is set: use https://, or unset it`,
+    );
   const user = await resolveLogin(flags);
   return { endpoints, timeoutMs, ...(tls && { tls }), ...(user && { user }) };
 }

@@ -49,6 +49,9 @@ test("put, get and del print what etcdctl prints", async () => {
   expect(kvorum(["get", "a/"], { env })).toBe("");
   expect(kvorum(["get", "a/1"], { env: { ETCDCTL_ENDPOINTS: `${url}, ,` } })).toBe("a/1\none\n");
   expect(kvorum(["get", "a/1", "--endpoints=,"])).toMatch(/^exit 128: .*--endpoints names no endpoint/);
+  expect(kvorum(["get", "a/1", "--insecure-transport=false"], { env })).toMatch(
+    /^exit 128: .*is plaintext, but a TLS flag/,
+  );
   expect(kvorum(["get", "--prefix", ""], { env })).toBe("a/1\none\na/2\nfrom\nstdin\nü\n--dash\n");
   expect(kvorum(["put", "a/1"], { env })).toMatch(/^exit 128: .*needs a value/);
   expect(kvorum(["del", "a/", "--prefix"], { env })).toBe("2\n");

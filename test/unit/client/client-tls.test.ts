@@ -32,3 +32,19 @@ test("rejects a certificate without its key immediately", () => {
   const tls = { caFile: "ca.pem", certFile: "client.pem" };
   expect(() => new Client({ endpoints: ["https://127.0.0.1:1"], tls })).toThrow("needs both certFile and keyFile");
 });
+
+test.each(["http://127.0.0.1:1", "unix:///run/etcd.sock"])(
+  "rejects TLS settings beside the endpoint %s",
+  (endpoint) => {
+    const options = { endpoints: ["https://127.0.0.1:1", endpoint], tls: {} };
+    expect(() => new Client(options)).toThrow(`${endpoint} is plaintext`);
+    expect(() => new Client({ ...options, allowsPlaintext: true }).close()).not.toThrow();
+  },
+);
+
+test.each([
+  { caFile: "ca.pem", cert: Buffer.from("pem"), key: Buffer.from("pem") },
+  { certFile: "client.pem", keyFile: "client-key.pem" },
+])("rejects a client certificate that it would ignore: %o", (tls) => {
+  expect(() => new Client({ endpoints: ["https://127.0.0.1:1"], tls })).toThrow("tls takes either");
+});

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Client, Code, RpcError } from "../../../server/client/client.ts";
 import { CompactedError } from "../../../server/client/compacted-error.ts";
 import { KeySpace } from "../../../server/client/key-space.ts";
-import type { RangeRequest, TxnRequest } from "../../../server/proto/gen/rpc_pb.js";
+import type { PutRequest, RangeRequest, TxnRequest } from "../../../server/proto/gen/rpc_pb.js";
 import { fakeEtcd } from "../../support/operator/fake-etcd.ts";
 
 async function createKeySpace(methods: Parameters<typeof fakeEtcd>[0], prefix = "app/"): Promise<KeySpace> {
@@ -106,4 +106,23 @@ test("a read at a future revision fails with the server's RpcError", async () =>
     },
   });
   await expect(keys.get("a", { revision: 300 })).rejects.toBeInstanceOf(RpcError);
+});
+
+test("binary keys and a byte order mark come back as they were stored", async () => {
+  const kvs = ["fe", "ff", "efbbbf61"].map((hex) => ({ key: Buffer.from(hex, "hex"), value: Buffer.from(hex, "hex") }));
+  const written: { key: Buffer; value: Buffer }[] = [];
+  const put = ({ key, value }: PutRequest) => {
+    written.push({ key: Buffer.from(key), value: Buffer.from(value) });
+    return {};
+  };
+  const keys = await createKeySpace({ kv: { range: () => ({ kvs }), put } }, "");
+  const { entries } = await keys.list();
+  for (const entry of entries) await keys.put(entry.key, entry.text);
+  expect(written).toEqual(kvs);
+  expect(entries.map(({ key }) => key)).toEqual(["\udcfe", "\udcff", "\ufeffa"]);
+});
+
+test("parses JSON that begins with a byte order mark", async () => {
+  const keys = await createKeySpace({ kv: { range: () => ({ kvs: [{ value: bytes("\ufeff[1]") }] }) } });
+  expect((await keys.get("key"))?.json()).toEqual([1]);
 });
