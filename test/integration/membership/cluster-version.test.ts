@@ -31,14 +31,14 @@ test("a cluster stays at 3.6 until each of its members is asked for 3.7", async 
   });
   onTestFinished(() => cluster.destroy());
   await cluster.start();
-  const [driver, founder] = [new MembershipDriver(cluster), cluster.member(0)];
+  const [driver, initial] = [new MembershipDriver(cluster), cluster.member(0)];
   const join = async (): Promise<ClusterMember> => {
     const member = await driver.add({ isLearner: true, binary: WITHOUT_FLAG });
     await driver.promote(member);
     return member;
   };
   const [first, second] = [await join(), await join()];
-  await driver.remove(founder);
+  await driver.remove(initial);
   await expectToStayAt36(first);
   await restart(first, "--compatibility=3.7");
   await expectToStayAt36(first);

@@ -347,8 +347,8 @@ test("a member sends a record only to a member that it has connected to, and the
   expect(await calls.record([member2.url], revision, CALL_TIMEOUT_MS)).toEqual(record);
   await expect(calls.record([member2.url], { ...revision, sub: 8 }, CALL_TIMEOUT_MS)).rejects.toThrow("status 404");
   for (const ticket of ["", member1.network.tickets.own, "\u00e9".repeat(32)]) {
-    const stranger = createPeerCalls({ clusterId: CLUSTER, tickets: () => ticket });
-    await expect(stranger.record([member2.url], revision, CALL_TIMEOUT_MS)).rejects.toThrow("404 page not found");
+    const outsider = createPeerCalls({ clusterId: CLUSTER, tickets: () => ticket });
+    await expect(outsider.record([member2.url], revision, CALL_TIMEOUT_MS)).rejects.toThrow("404 page not found");
   }
   const headers = { "X-Kvorum-Ticket": member2.network.tickets.own };
   expect(await send(member2, "GET", "/kvorum/records/x", { headers })).toMatchObject({ status: 400 });
