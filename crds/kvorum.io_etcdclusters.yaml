@@ -127,9 +127,6 @@ spec:
                       format: int32
                       description: "Increase this number to replace all volumes, for example to move to other zones. An increase needs renewal: Automatic."
                       minimum: 0
-                    valueFiles:
-                      type: boolean
-                      description: Whether the members keep large values in value files, which release 99b85943 and earlier ones cannot open. A change restarts the members one at a time. With false, only new volumes have no value files. If unset, an existing cluster keeps its setting, and a new cluster gets value files unless it pins its image.
                     autoGrow:
                       type: object
                       description: Expands the volumes by half when the database reaches 80% of its quota, and keeps the quota at half of the volume. Each growth restarts the members one at a time. The StorageClass must allow expansion.
@@ -249,9 +246,9 @@ spec:
                             description: The flag value, such as 256 or true.
                             maxLength: 1024
                         x-kubernetes-validations:
-                          - rule: "!(self.name in {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'io-threads': 'spec.server.ioThreads', 'value-files': 'spec.storage.valueFiles'})"
+                          - rule: "!(self.name in {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'io-threads': 'spec.server.ioThreads'})"
                             message: "this flag has its own field in the spec: set that field instead"
-                            messageExpression: "'--' + self.name + ' has its own field: set ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'io-threads': 'spec.server.ioThreads', 'value-files': 'spec.storage.valueFiles'}[self.name] + ' instead'"
+                            messageExpression: "'--' + self.name + ' has its own field: set ' + {'heartbeat-interval': 'spec.server.heartbeatInterval', 'election-timeout': 'spec.server.electionTimeout', 'quota-backend-bytes': 'spec.server.quotaBackendBytes', 'snapshot-count': 'spec.server.snapshotCount', 'auto-compaction-mode': 'spec.server.autoCompaction.mode', 'auto-compaction-retention': 'spec.server.autoCompaction.retention', 'io-threads': 'spec.server.ioThreads'}[self.name] + ' instead'"
                             fieldPath: .name
                           - rule: "!(self.name in ['name', 'data-dir', 'wal-dir', 'check-data-dir', 'config-file', 'listen-peer-urls', 'listen-client-urls', 'listen-client-http-urls', 'listen-metrics-urls', 'initial-advertise-peer-urls', 'advertise-client-urls', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token', 'strict-reconfig-check', 'max-learners', 'force-new-cluster', 'unsafe-no-fsync', 'cert-file', 'key-file', 'trusted-ca-file', 'auto-tls', 'self-signed-cert-validity']) && !self.name.startsWith('discovery') && !self.name.startsWith('peer-') && !self.name.startsWith('client-') && !self.name.startsWith('tls-') && !self.name.startsWith('force-new-cluster-')"
                             message: "this flag is managed by the operator: remove it"
@@ -2719,9 +2716,21 @@ spec:
                   type: string
                   maxLength: 4096
                   description: "The etcd storage version of the data: the highest among the members that respond."
-                valueFiles:
-                  type: boolean
-                  description: Whether the pod template enables value files. members[].dataFormat shows which members have them.
+                pinnedImage:
+                  type: object
+                  description: The last image other than the operator's that the spec has named and a member has run. It decides whether the operator's image may write a restore's data.
+                  required:
+                    - name
+                    - dataFormat
+                  properties:
+                    name:
+                      type: string
+                      maxLength: 4096
+                      description: The image.
+                    dataFormat:
+                      type: integer
+                      format: int64
+                      description: The data format that its members have reported.
                 endpoints:
                   type: object
                   description: The addresses of the cluster.
@@ -2987,7 +2996,7 @@ spec:
                       dataFormat:
                         type: integer
                         format: int64
-                        description: "The format of the running member's data directory: 1 without value files, 2 with them, and 3 once the cluster has had a standby. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1."
+                        description: "The format of the running member's data directory: 4, or 1 to 3 with an older image. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1."
                       dbSizeBytes:
                         type: integer
                         format: int64

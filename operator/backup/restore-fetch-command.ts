@@ -1,4 +1,3 @@
-import type { ValueFilesMode } from "../../server/base/value-files-mode.ts";
 import { REVISION_BUMP } from "../types/restore/restored-marker.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import { prepareReplacement } from "./restore/prepare-replacement.ts";
@@ -28,13 +27,12 @@ export interface RestoreFetchFlags extends StoreFlags {
   /** For an in-place restore, the highest revision that the operator has observed in the cluster. */
   readonly highestObservedRevision?: number;
   readonly bumpRevision?: boolean;
-  readonly valueFiles?: ValueFilesMode;
 }
 
 /** Restores a stored snapshot onto the volume of a new cluster's first member. */
 export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, dependencies) => {
-    const { key, sha256, dataDir, clusterUid, seedPod, pod, peerHostSuffix, peerPort, valueFiles } = flags;
+    const { key, sha256, dataDir, clusterUid, seedPod, pod, peerHostSuffix, peerPort } = flags;
     if (pod !== seedPod) {
       dependencies.log(`${pod} is not the seed pod ${seedPod}: it will receive its data from the cluster`);
       return { ok: true, command: "restore-fetch", outcome: "NotSeed" };
@@ -42,7 +40,7 @@ export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvi
     const peerUrl = `http://${pod}.${peerHostSuffix}:${String(peerPort)}`;
     const member = { name: pod, peerUrl };
     const keyFile = flags.encryptionKeyFile;
-    const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, valueFiles, dependencies };
+    const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, dependencies };
     const outcome = await (flags.replace === true
       ? prepareReplacement(options, flags.highestObservedRevision)
       : restoreFetch({ ...options, minRevisionBump: flags.bumpRevision ? REVISION_BUMP : 0 }));

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { RestoreFetchFlags } from "../backup/restore-fetch-command.ts";
-import { HIGHEST_REVISION_VARIABLE, VALUE_FILES_VARIABLE } from "../types/names.ts";
+import { HIGHEST_REVISION_VARIABLE } from "../types/names.ts";
 import { addSnapshotFlags, runJobCommand } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -31,11 +31,10 @@ export function addRestoreFetchCommand(program: Command, terminal: Terminal): vo
       const highestObservedRevision = Number(process.env[HIGHEST_REVISION_VARIABLE] ?? 0);
       if (!Number.isSafeInteger(highestObservedRevision))
         command.error(`error: ${HIGHEST_REVISION_VARIABLE} must be a revision number`);
-      const valueFiles: RestoreFetchFlags["valueFiles"] = process.env[VALUE_FILES_VARIABLE] === "on" ? "on" : "off";
       const { restoreFetchInPod } = await import("../backup/restore-fetch-command.ts");
       await runJobCommand(
         restoreFetchInPod,
-        { ...flags, pod, highestObservedRevision, valueFiles, peerPort: Number(flags.peerPort) },
+        { ...flags, pod, highestObservedRevision, peerPort: Number(flags.peerPort) },
         terminal,
       );
     });

@@ -75,12 +75,6 @@ export const ARCHIVE_CONTAINER = "archive";
  */
 export const HIGHEST_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
 
-/**
- * The environment variable that enables value files in a member or a restore Job, with the value `on`. It is not a flag
- * either, for the same reason.
- */
-export const VALUE_FILES_VARIABLE = "KVORUM_VALUE_FILES";
-
 /** The environment variable that names a member's policy file. An older image ignores it, and would reject a flag. */
 export const POLICY_FILE_VARIABLE = "KVORUM_POLICY_FILE";
 
@@ -140,8 +134,6 @@ export const ANNOTATIONS = {
   tlsMode: "kvorum.io/tls-mode",
   /** On a claim: the etcd version that the members are compatible with. */
   compatibility: "kvorum.io/compatibility",
-  /** On a claim: whether the members use value files. */
-  valueFiles: "kvorum.io/value-files",
   /** On a claim: whether the members get a NetworkPolicy when the spec does not configure one. */
   restricted: "kvorum.io/restricted",
   /** On a claim: whether its member belongs to a standby, and is not about to get a vote. */

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import type { ValueFilesMode } from "../../../server/base/value-files-mode.ts";
 import { cryptoRandom } from "../../../server/host/crypto-random.ts";
 import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
@@ -35,8 +34,6 @@ export interface RestoreFetchOptions {
   readonly aboveRevision?: number;
   /** The minimum amount that is added to the snapshot's revision. */
   readonly minRevisionBump?: number;
-  /** Defaults to `off`. */
-  readonly valueFiles?: ValueFilesMode | undefined;
   readonly dependencies: JobDependencies;
 }
 
@@ -116,7 +113,6 @@ async function fetchAndRestore(
     await restoreSnapshot({
       disk: dependencies.disk,
       openStore: dependencies.openMemberStore,
-      valueFiles: options.valueFiles ?? "off",
       file: path,
       folder: dataFolder(options.dataFolder, undefined),
       hasSeparateWalFolder: false,

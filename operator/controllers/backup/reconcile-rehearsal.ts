@@ -19,6 +19,7 @@ import { ETCD_CLUSTER_SPEC } from "../../types/cluster/etcd-cluster-spec.ts";
 import { ANNOTATIONS, ARCHIVE_CONTAINER, LABELS } from "../../types/names.ts";
 import { withDefaults } from "../../types/schema/schema-defaults.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { imageProblem } from "../image-format.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
@@ -135,7 +136,7 @@ async function startRehearsal(
   const archive = clusterId !== undefined && revision !== undefined ? { clusterId, revision } : undefined;
   const inputs = { schedule, cluster, store, backup, archive };
   const space = rehearsalSpace(store, backup, rehearsalBytes(inputs));
-  const problem = spaceProblem(store, space);
+  const problem = imageProblem(dependencies, cluster, store) ?? spaceProblem(store, space);
   if (problem) return problem;
   const desired = snapshotJob(rehearsalJob(inputs, dependencies.platform), store, space);
   try {

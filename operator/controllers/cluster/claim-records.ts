@@ -3,7 +3,6 @@ import { keyOf } from "../../kube/object-key.ts";
 import { recoveryId } from "../../resources/backup/recovery-id.ts";
 import { readRecord, recordPatch, type ClaimRecord } from "../../resources/storage/claim-record.ts";
 import { podEtcdRelease } from "../../resources/pod/etcd-release.ts";
-import { podUsesValueFiles } from "../../resources/pod/value-files.ts";
 import type { DesiredObject } from "../../resources/cluster-objects.ts";
 import { incarnationAfterRestore, incarnationOf } from "../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -35,7 +34,6 @@ export function desiredClaimRecords(
   const record: ClaimRecord = {
     ...settings,
     release,
-    valueFiles: template && podUsesValueFiles(template),
     caDigest: caDigest(dependencies, cluster),
     autoGrowSize: cluster.status.autoGrowSize,
     isStandby: staysStandby(cluster),

@@ -22,7 +22,6 @@ import { desiredVolumeSize } from "../../resources/storage/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 import { podFailureReason } from "../pod-failure-reason.ts";
 import { isOwnerless, ownObject } from "../own-object.ts";
-import { podUsesValueFiles } from "../../resources/pod/value-files.ts";
 import { ordinalsForMembers, type CopyOrdinals } from "../../types/cluster/ordinal-limit.ts";
 
 export type StoredPod = NonNullable<(typeof podKind)["objects"]>;
@@ -79,7 +78,6 @@ export function observedStatefulSet(
     templateObserved: observedGeneration >= generation,
     ...(firstOrdinalWithoutCertificate !== undefined && { firstOrdinalWithoutCertificate }),
     ...(template && !belongsToIncarnation(template, incarnationOf(cluster)) && { isForFormerData: true }),
-    ...(template && podUsesValueFiles(template) && { usesValueFiles: true }),
     ...(isOrphaning(set) && { isOrphaning: true }),
   };
 }

@@ -9,6 +9,7 @@ import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { LABELS, ordinalOfClaim, ANNOTATIONS, claimName } from "../../types/names.ts";
 import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { imageProblem } from "../image-format.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { restoreJobOutcome } from "../cluster/observe/observe-seed-restore.ts";
 import { sourceJobOutcome } from "./source-job.ts";
@@ -24,6 +25,7 @@ export async function observeRestore(
   const nowMs = clock.unixMs();
   const toKey = (name: string): string => keyText({ namespace, name });
   const cluster = informers.clusters.get(toKey(clusterName));
+  const store = restore.status?.snapshot && informers.stores.get(toKey(restore.status.snapshot.storeRef.name));
   return {
     nowMs,
     restore,
@@ -33,7 +35,8 @@ export async function observeRestore(
       hasStore: (name) => informers.stores.get(toKey(name)) !== undefined,
       search: await sourceJobOutcome(dependencies, restore, "find"),
     }),
-    store: restore.status?.snapshot && informers.stores.get(toKey(restore.status.snapshot.storeRef.name)),
+    store,
+    imageProblem: store && imageProblem(dependencies, cluster ?? { spec: restore.spec.template }, store),
     cluster,
     retainedClaims: informers.claims
       .byIndex(BY_CLUSTER, toKey(clusterName))

@@ -65,6 +65,8 @@ export interface Recovery {
   readonly isCurrent: boolean;
   /** Whether the request names no backup store, so that a standby promotes that member on its volume. */
   readonly isInPlace?: boolean;
+  /** Why the members' image could not open the result, with the remedy. */
+  readonly imageProblem?: string;
   readonly backups: readonly SurvivorBackup[];
   /** Set once the recovery has begun: the volumes that may hold more than the backups of the running members. */
   readonly volumes?: readonly { readonly ordinal: number; readonly backup: SurvivorBackup | undefined }[];
@@ -115,8 +117,8 @@ export interface SeedRestore {
   /** The EtcdBackupStore that holds the backup. */
   readonly store: string;
   readonly hasStore: boolean;
-  /** Why the Job could not hold the snapshot, with the remedy. */
-  readonly spaceProblem?: string;
+  /** Why the Job could not hold the snapshot, or the members could not open its result, with the remedy. */
+  readonly problem?: string;
   /** The Job that restores the backup or, while `tail` is set, the Job that appends to an archive. */
   readonly job: JobOutcome;
   /** Set during an in-place restore or a recovery, unless the restore Job exists. */
@@ -137,6 +139,8 @@ export interface Cluster {
   readonly isRestricted?: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
   readonly outside?: readonly { readonly host: string; readonly port: number }[];
+  /** Set while a member runs the spec's image, unless that is the operator's. */
+  readonly pinnedImage?: { readonly name: string; readonly dataFormat: number };
   readonly tls: ObservedTls;
   /** Set if planning needs to know whether authentication is enabled. */
   readonly auth?: Authentication;
@@ -298,7 +302,6 @@ export interface StatefulSet extends MemberLimits {
   readonly templateObserved: boolean;
   /** Whether the template is for data other than the cluster's, because an in-place restore began or was abandoned. */
   readonly isForFormerData?: boolean;
-  readonly usesValueFiles?: boolean;
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
   /** The limits in the desired pod template, if it differs from the current one. */

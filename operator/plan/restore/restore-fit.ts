@@ -14,6 +14,11 @@ export function checkJobFits(
   return problem && refuse(problem);
 }
 
+/** Fails a restore whose result the members could not open. Call it before a cluster is created or stopped. */
+export function checkImage({ imageProblem }: RestoreObservation): RestoreStep | undefined {
+  return imageProblem && refuse(imageProblem);
+}
+
 function refuse({ reason, message }: JobProblem): RestoreStep {
   return { kind: "Fail", reason, message: `${message}, then create another EtcdRestore. Nothing was changed` };
 }

@@ -11,7 +11,7 @@ import { previousDataCondition, previousDataText } from "./previous-data.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 import { databaseBytes, type SnapshotSizes } from "../../types/backup/snapshot-sizes.ts";
-import { checkJobFits } from "./restore-fit.ts";
+import { checkImage, checkJobFits } from "./restore-fit.ts";
 
 /**
  * Chooses the next step for an EtcdRestore into an existing EtcdCluster. A Job first reads the whole snapshot, so that
@@ -37,6 +37,8 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
     const message = `${snapshot.key} was taken from ${snapshot.member} alone, and EtcdCluster ${name} has a quorum, so nothing was changed. To restore this snapshot anyway, create an EtcdRestore with source.snapshot`;
     return { kind: "Fail", reason: "QuorumReturned", message };
   }
+  const refusal = checkImage(observation);
+  if (refusal) return refusal;
   if (recordedUid === undefined) {
     const verificationStep = verifySnapshot(observation, snapshot);
     if (verificationStep) return verificationStep;

@@ -15,6 +15,8 @@ export interface RestoreObservation {
   readonly source: ResolvedSource;
   /** The store of `status.snapshot`. */
   readonly store?: EtcdBackupStore | undefined;
+  /** Why the members' image could not open the result. */
+  readonly imageProblem?: JobProblem | undefined;
   /** The existing EtcdCluster with the name that the restore creates or restores into. */
   readonly cluster: EtcdCluster | undefined;
   /** The claims that an earlier cluster with that name left behind. */

@@ -2,7 +2,7 @@ import { ANNOTATIONS } from "../../types/names.ts";
 import { followRestore } from "./follow-restore.ts";
 import { restoreInPlace } from "./restore-in-place.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
-import { checkJobFits } from "./restore-fit.ts";
+import { checkImage, checkJobFits } from "./restore-fit.ts";
 
 /**
  * Chooses the next step for an EtcdRestore. Unless `spec.inPlace` is set, the restore modifies only a cluster that it
@@ -39,7 +39,7 @@ function planClusterCreation(observation: RestoreObservation): RestoreStep {
   }
   const snapshot = status?.snapshot;
   if (!snapshot) return sourceStep(observation);
-  const refusal = checkJobFits(observation, "restore", snapshot);
+  const refusal = checkImage(observation) ?? checkJobFits(observation, "restore", snapshot);
   return refusal ?? { kind: "CreateCluster", snapshot };
 }
 

@@ -19,7 +19,6 @@ import type { Platform } from "../platform.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
 import { restorePod } from "../restore/restore-job.ts";
 import { serverArguments } from "../pod/server-arguments.ts";
-import { usesValueFiles } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources } from "../jobs/store-job-pod.ts";
 import { ownerReference } from "../owned-metadata.ts";
@@ -91,11 +90,10 @@ export function rehearsalBytes({ backup, archive }: RehearsalInputs): number {
 function rehearsalPod(inputs: RehearsalInputs, platform: Platform): PodSpec {
   const { cluster, store, backup } = inputs;
   const { key = "", sha256 = "", hashKV = 0, revision = 0 } = backup.status ?? {};
-  const status = { valueFiles: usesValueFiles(cluster) };
   // A rehearsal mounts no member's volume, so the store's IDs apply.
   const podSecurityContext = store.spec.jobs?.podSecurityContext;
   const spec = { ...cluster.spec, ...(podSecurityContext && { podSecurityContext }) };
-  const pod = restorePod({ metadata: cluster.metadata, spec, status }, { store, key, sha256 }, platform);
+  const pod = restorePod({ metadata: cluster.metadata, spec }, { store, key, sha256 }, platform);
   const command = [
     OPERATOR_BINARY,
     "rehearse",

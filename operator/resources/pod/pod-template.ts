@@ -29,7 +29,7 @@ import { POLICY_ENVIRONMENT, POLICY_MOUNT, policyVolume } from "./policy-mount.t
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "../workload/template-hash.ts";
-import { valueFilesEnvironment } from "./value-files.ts";
+import { VALUE_FILES_ENVIRONMENT } from "./value-files.ts";
 import { admittedPartner } from "../../types/cluster/partner-state.ts";
 
 const INCARNATION_FLAG = "--cluster-uid=";
@@ -49,8 +49,8 @@ export interface PreservedSettings {
   readonly layout?: SecretLayout;
   /** The etcd release that the members are compatible with. Defaults to 3.6. */
   readonly release?: EtcdRelease;
-  /** Whether the members use value files. Defaults to false. */
-  readonly valueFiles?: boolean;
+  /** Whether the pods keep the variable that enables value files in an older image. Defaults to false. */
+  readonly hasValueFilesVariable?: boolean;
   /** Whether the pods mount the ConfigMap with the policy file. Defaults to false. */
   readonly policy?: boolean;
 }
@@ -111,7 +111,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
     command: memberCommand(cluster, platform, preserved),
     env: [
       ...POD_ENV,
-      ...valueFilesEnvironment(preserved.valueFiles ?? false),
+      ...(preserved.hasValueFilesVariable ? [VALUE_FILES_ENVIRONMENT] : []),
       ...(preserved.policy ? [POLICY_ENVIRONMENT] : []),
       ...(sourceUrls ? [{ name: "KVORUM_CHECK_PEERS", value: sourceUrls.join(",").replaceAll("$", "$$$$") }] : []),
       ...partnerHostsEnvironment(spec),

@@ -1,5 +1,6 @@
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 import {
   claimName,
   FETCH_CONTAINER,
@@ -23,7 +24,6 @@ import { memberImage } from "../pod/member-image.ts";
 import { memberResources } from "../pod/member-resources.ts";
 import type { Platform } from "../platform.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
-import { usesValueFiles, valueFilesEnvironment } from "../pod/value-files.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod, volumeStoreSecurity } from "../jobs/store-job-pod.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
@@ -93,10 +93,7 @@ export function restorePod(
   const fetchedMount = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
   const dataMount = { name: DATA_VOLUME, mountPath: DATA_FOLDER };
   const highestRevisionEnv = { name: HIGHEST_REVISION_VARIABLE, value: String(status?.highestRevision ?? 0) };
-  const image = access.serviceAccountName === undefined ? memberImage(spec, platform) : platform.image;
-  // The members' image may be unable to read value files that another image has written.
-  const hasValueFiles = image === memberImage(spec, platform) && usesValueFiles(cluster);
-  const env = [...(status?.restoring ? [highestRevisionEnv] : []), ...valueFilesEnvironment(hasValueFiles)];
+  const image = restoreImage(spec, source.store, platform);
   // The fetch runs as the user that wrote the backups, which works even if the store's volume ignores fsGroup. The
   // members' user reads the fetched copy through the pod's group.
   const { runAsUser, runAsGroup } = volumeStoreSecurity(source.store, platform) ?? {};
@@ -114,7 +111,7 @@ export function restorePod(
       image,
       command: restoreCommand(cluster, source),
       ...(memberRequirements && { resources: memberRequirements }),
-      ...(env.length > 0 && { env: [...(fetch.env ?? []), ...env] }),
+      ...(status?.restoring && { env: [...(fetch.env ?? []), highestRevisionEnv] }),
       volumeMounts: [dataMount, { name: "tmp", mountPath: "/tmp" }, { ...fetchedMount, readOnly: true }],
     })),
     volumes: [
@@ -123,4 +120,13 @@ export function restorePod(
       { name: fetchedMount.name, emptyDir: {} },
     ],
   };
+}
+
+/** Returns the image that writes the data of a restore. `restorePod` gives the reasons. */
+export function restoreImage(
+  spec: Pick<EtcdClusterSpec, "image" | "version">,
+  store: EtcdBackupStore,
+  platform: Platform,
+): string {
+  return snapshotAccess(store, "Read").serviceAccountName === undefined ? memberImage(spec, platform) : platform.image;
 }

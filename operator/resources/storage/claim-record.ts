@@ -23,7 +23,6 @@ export interface ClaimRecord {
   readonly tlsMode: TlsMode | undefined;
   readonly caDigest: string | undefined;
   readonly release: EtcdRelease | undefined;
-  readonly valueFiles: boolean | undefined;
   /** Whether the members get a NetworkPolicy even if the spec lists no clients. */
   readonly isRestricted: boolean | undefined;
   readonly autoGrowSize: string | undefined;
@@ -45,7 +44,6 @@ export interface RecordPatch {
 
 /**
  * Merges the records of several claims. If they disagree, the strictest setting and the newest release take precedence.
- * Value files count as enabled only if all records say so.
  */
 export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
   const annotationValues = (key: string): readonly string[] =>
@@ -55,9 +53,7 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
     annotationValues(ANNOTATIONS.compatibility),
     annotationValues(ANNOTATIONS.restricted),
   ];
-  const recordedClaims = claims.filter(({ metadata }) => metadata.annotations?.[ANNOTATIONS.tlsMode] !== undefined);
   return {
-    valueFiles: recordedClaims.length === 0 ? undefined : recordedClaims.every(hasValueFiles),
     release: NEWEST_FIRST.find((release) => releases.includes(release)),
     isRestricted: restricted.length === 0 ? undefined : restricted.some((value) => value !== "false"),
     tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
@@ -69,7 +65,7 @@ export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
 
 /** Returns the patch that writes the record to a claim, or undefined if the claim is up to date. */
 export function recordPatch(
-  { tlsMode, caDigest, release, valueFiles, isRestricted, autoGrowSize, restores, isStandby = false }: ClaimRecord,
+  { tlsMode, caDigest, release, isRestricted, autoGrowSize, restores, isStandby = false }: ClaimRecord,
   { metadata }: AnnotatedClaim,
 ): RecordPatch | undefined {
   const annotations: Readonly<Record<string, string>> = {
@@ -78,9 +74,6 @@ export function recordPatch(
     ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
     ...(caDigest !== undefined && { [ANNOTATIONS.authorityDigest]: caDigest }),
     ...(release !== undefined && { [ANNOTATIONS.compatibility]: release }),
-    // A record without this annotation means false, so an upgrade need not patch any claim.
-    ...(valueFiles !== undefined &&
-      valueFiles !== hasValueFiles({ metadata }) && { [ANNOTATIONS.valueFiles]: String(valueFiles) }),
     ...(isStandby !== isStandbyClaim({ metadata }) && { [ANNOTATIONS.standby]: String(isStandby) }),
     ...(isRestricted !== undefined && { [ANNOTATIONS.restricted]: String(isRestricted) }),
     ...(autoGrowSize !== undefined && { [ANNOTATIONS.autoGrowSize]: autoGrowSize }),
@@ -98,8 +91,4 @@ export function isStandbyClaim({ metadata }: AnnotatedClaim): boolean {
 /** Checks whether a claim may hold the last copy of a write, so that only a person deletes it. */
 export function isKeptClaim({ metadata }: AnnotatedClaim): boolean {
   return metadata.annotations?.[ANNOTATIONS.keptCopy] === "true";
-}
-
-function hasValueFiles({ metadata }: AnnotatedClaim): boolean {
-  return metadata.annotations?.[ANNOTATIONS.valueFiles] === "true";
 }

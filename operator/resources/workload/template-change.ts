@@ -11,7 +11,8 @@ import { quotaFromCommand } from "../pod/server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
 import { matchesTemplateSource, type RolloutCause } from "./template-source.ts";
 import { grownQuotaBytes, quotaCeilingBytes } from "../storage/volume-size.ts";
-import { usesValueFiles } from "../pod/value-files.ts";
+import { memberImage } from "../pod/member-image.ts";
+import { keepsValueFilesVariable } from "../pod/value-files.ts";
 import { managedAccountName } from "./service-account.ts";
 
 /** The fields of an existing StatefulSet that concern its pod template. */
@@ -23,6 +24,7 @@ export interface ExistingStatefulSet {
       readonly spec?: {
         readonly serviceAccountName?: string;
         readonly containers: readonly {
+          readonly image?: string;
           readonly command?: readonly string[];
           readonly env?: readonly { readonly name: string }[];
         }[];
@@ -85,7 +87,9 @@ export function templateChange(
   const freshSettings = (): PreservedSettings => ({
     quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
     release: desiredEtcdRelease(cluster, statefulSet.spec?.template),
-    ...(usesValueFiles(cluster, statefulSet.spec?.template) && { valueFiles: true }),
+    ...(keepsValueFilesVariable(statefulSet.spec?.template, memberImage(cluster.spec, platform)) && {
+      hasValueFilesVariable: true,
+    }),
     ...((canMountPolicy || (hasPolicyMount && hasPolicy(cluster.spec))) && { policy: true }),
     ...(serviceAccountName !== undefined && { serviceAccountName }),
     ...(tlsMode !== "Disabled" && { tlsMode, layout }),

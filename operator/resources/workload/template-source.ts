@@ -11,7 +11,7 @@ export type RolloutCause = "Spec" | "Operator";
 
 /** The spec's fields that the hash leaves out. */
 type UnhashedField =
-  // `templateChange` separately compares the quota, which is derived from the storage size. `valueFiles` is hashed.
+  // `templateChange` separately compares the quota, which is derived from the storage size.
   | "storage"
   // These fields affect the template only through the TLS mode and `status.life`, which are hashed.
   | "tls"
@@ -61,7 +61,6 @@ export function templateSource(
     scheduling,
     ...transitions,
     ...optionalValues,
-    ...(spec.storage.valueFiles === undefined ? [] : [{ valueFiles: spec.storage.valueFiles }]),
   ]);
   return `${[String(generation), ...transitions].join(".")}/${specHash}`;
 }

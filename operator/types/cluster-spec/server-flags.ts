@@ -9,7 +9,6 @@ const SPEC_FIELD_BY_FLAG = {
   "auto-compaction-mode": "spec.server.autoCompaction.mode",
   "auto-compaction-retention": "spec.server.autoCompaction.retention",
   "io-threads": "spec.server.ioThreads",
-  "value-files": "spec.storage.valueFiles",
 } as const;
 
 /**

@@ -70,11 +70,6 @@ export const STORAGE = {
         "Increase this number to replace all volumes, for example to move to other zones. An increase needs renewal: Automatic.",
       minimum: 0,
     },
-    valueFiles: {
-      type: "boolean",
-      description:
-        "Whether the members keep large values in value files, which release 99b85943 and earlier ones cannot open. A change restarts the members one at a time. With false, only new volumes have no value files. If unset, an existing cluster keeps its setting, and a new cluster gets value files unless it pins its image.",
-    },
     autoGrow: {
       type: "object",
       description:

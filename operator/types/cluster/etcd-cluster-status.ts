@@ -140,7 +140,7 @@ const MEMBER = {
     },
     version: text("The Kvorum version that the member runs."),
     dataFormat: int64(
-      "The format of the running member's data directory: 1 without value files, 2 with them, and 3 once the cluster has had a standby. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1.",
+      "The format of the running member's data directory: 4, or 1 to 3 with an older image. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1.",
     ),
     dbSizeBytes: int64("The size of the member's database in bytes."),
     dbSizeInUseBytes: int64(
@@ -235,9 +235,13 @@ export const ETCD_CLUSTER_STATUS = {
     version: text("The Kvorum version that the members run. If the versions differ, the lowest."),
     etcdVersion: text("The etcd version that the members are compatible with. If the versions differ, the lowest."),
     storageVersion: text("The etcd storage version of the data: the highest among the members that respond."),
-    valueFiles: flag(
-      "Whether the pod template enables value files. members[].dataFormat shows which members have them.",
-    ),
+    pinnedImage: {
+      type: "object",
+      description:
+        "The last image other than the operator's that the spec has named and a member has run. It decides whether the operator's image may write a restore's data.",
+      required: ["name", "dataFormat"],
+      properties: { name: text("The image."), dataFormat: int64("The data format that its members have reported.") },
+    },
     endpoints: {
       type: "object",
       description: "The addresses of the cluster.",

@@ -59,7 +59,7 @@ export interface RestoreTarget {
   readonly disk: Disk;
   readonly openStore: OpenStore;
   /** The restored data directory has value files unless this is `off`. */
-  readonly valueFiles: ValueFilesMode;
+  readonly valueFiles?: ValueFilesMode;
   readonly folder: DataFolder;
   readonly hasSeparateWalFolder: boolean;
   readonly cluster: InitialCluster;

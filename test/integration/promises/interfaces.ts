@@ -6,6 +6,7 @@ import { servedInterfaces } from "./served-interfaces.ts";
 const DELIBERATE_CHANGES: readonly RegExp[] = [
   /^chart values\.watchNamespaces defaults to \[\]$/,
   /^chart values\.image\.repository defaults to /,
+  /^crd v1alpha1\/Etcd(?:Cluster|Restore)\.[\w.]+\.valueFiles /,
   // --compatibility=3.6 brings these back.
   /^(?:metric|label) member etcd_debugging_store_/,
 ];

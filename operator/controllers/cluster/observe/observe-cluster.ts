@@ -32,6 +32,7 @@ import {
 } from "../cluster-objects.ts";
 import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { observePinnedImage } from "../../image-format.ts";
 import { hasDefaultNetworkPolicy } from "../has-default-network-policy.ts";
 import { orphanedObjects } from "./orphaned-objects.ts";
 import { probePod, readMembers, type ProbeDependencies } from "./probe-members.ts";
@@ -103,9 +104,9 @@ export async function observeCluster(
   const probes = await probePods(dependencies, cluster, objects, { members: clients, prober });
   const listMembers = () => readMembers(clients, cluster.metadata, probes, recorded.clusterId);
   const own = { probes, probedMs, listMembers, members: await listMembers() };
-  const observedTakeover = await observeTakeOver(dependencies, cluster, objects, own.members);
+  const takeover = await observeTakeOver(dependencies, cluster, objects, own.members);
   const observedPartner = await observePartner({ ...dependencies, prober }, cluster, { ...own, objects });
-  const { members } = observedTakeover ?? observedPartner ?? own;
+  const { members } = takeover ?? observedPartner ?? own;
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);
   const seedRestore = await observeSeedRestore(dependencies, cluster);
@@ -125,15 +126,18 @@ export async function observeCluster(
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
   const { policy, policyConfig } = observePolicy(dependencies, cluster, objects, pods);
-  const access = { isRestricted, externalAddresses, tlsMode: tls.mode };
-  const inputs = { ...access, minAvailable, policyConfig, templateChange: safeChange };
-  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, pods, members });
+  const inputs = { isRestricted, externalAddresses, tlsMode: tls.mode, minAvailable, policyConfig, pods, members };
+  const desiredResources = desiredObjects(dependencies, safeCluster, objects, {
+    ...inputs,
+    templateChange: safeChange,
+  });
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
   const settings = { ...clusterSettings(cluster, objects), isRestricted, outside: externalAddresses, tls };
+  const pinned = observePinnedImage(dependencies, cluster, probes);
   const observation: Observation = {
     nowMs,
-    cluster: { ...settings, ...(auth && { auth }), ...(deletion && { deletion }) },
+    cluster: { ...settings, ...pinned, ...(auth && { auth }), ...(deletion && { deletion }) },
     recorded,
     statefulSet: statefulSet && {
       ...statefulSet,
@@ -147,7 +151,7 @@ export async function observeCluster(
     ...(seedRestore && { seedRestore }),
     ...(inPlaceRestore && { inPlaceRestore }),
     ...(recovery && { recovery }),
-    ...(observedTakeover && { takeOver: observedTakeover.takeOver }),
+    ...(takeover && { takeOver: takeover.takeOver }),
     ...(observedPartner && { partner: observedPartner.partner }),
     ...(policy && { policy }),
     objects: objectStates,
@@ -157,8 +161,7 @@ export async function observeCluster(
   };
   const located = await withNodes(nodes, objects, await withMountFailures(dependencies.client, objects, observation));
   const checked = await withDryRuns(dependencies.client, cluster, objects, located);
-  const preferredClient = () =>
-    observedTakeover ? sourceClient(observedTakeover, pods) : observedPartner?.primaryClient;
+  const preferredClient = () => (takeover ? sourceClient(takeover, pods) : observedPartner?.primaryClient);
   return { observation: checked, objects, desiredResources, preferredClient };
 }
 

@@ -9,6 +9,7 @@ import { isUnreadableReason } from "../../../types/jobs/job-error-code.ts";
 import { ordinalOfPod, podName } from "../../../types/names.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { imageProblem } from "../../image-format.ts";
 
 /**
  * Observes the recovery that `spec.recovery` requests, and the progress of its backups. A recovery rebuilds a cluster
@@ -34,10 +35,15 @@ export function observeRecovery(
     const backup = findSurvivorBackup(dependencies, cluster, ordinal, true);
     return { ordinal, backup: backup && observedBackup(cluster, ordinal, backup) };
   });
+  const { namespace } = cluster.metadata;
+  const store =
+    recovery.storeRef && dependencies.informers.stores.get(keyText({ namespace, name: recovery.storeRef.name }));
+  const problem = store && imageProblem(dependencies, cluster, store);
   return {
     member: recovery.member,
     isCurrent: id !== undefined,
     ...(!recovery.storeRef && { isInPlace: true }),
+    ...(problem && { imageProblem: problem.message }),
     backups,
     volumes,
   };

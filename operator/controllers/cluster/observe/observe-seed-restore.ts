@@ -8,6 +8,7 @@ import { restoreJobName } from "../../../types/names.ts";
 import { seedSnapshot } from "../../../types/restore/seed-snapshot.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { imageProblem } from "../../image-format.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { observeJob } from "../../observe-job.ts";
 import { fetchSpace, spaceProblem } from "../../../plan/backup/job-space.ts";
@@ -26,18 +27,21 @@ type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" 
  * undefined if the cluster does not bootstrap from a backup, or already has its cluster ID.
  */
 export async function observeSeedRestore(
-  dependencies: ObserverDependencies,
+  dependencies: ObserverDependencies & Pick<ControllerDependencies, "platform">,
   cluster: EtcdCluster,
 ): Promise<SeedRestore | undefined> {
   const snapshot = seedSnapshot(cluster);
   if (!snapshot) return undefined;
   const { name } = snapshot.storeRef;
   const store = dependencies.informers.stores.get(keyText({ namespace: cluster.metadata.namespace, name }));
-  const problem = store && spaceProblem(store, restoreJobSpace(dependencies, cluster, store, snapshot.key));
+  const problem =
+    store &&
+    (imageProblem(dependencies, cluster, store) ??
+      spaceProblem(store, restoreJobSpace(dependencies, cluster, store, snapshot.key)));
   return {
     store: name,
     hasStore: store !== undefined,
-    ...(problem && { spaceProblem: problem.message }),
+    ...(problem && { problem: problem.message }),
     ...(await observeJobs(dependencies, cluster)),
   };
 }

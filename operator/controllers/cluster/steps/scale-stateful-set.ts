@@ -15,7 +15,6 @@ import { observeTemplate } from "../observe/observe-upgrade.ts";
 import { objectNames } from "../object-names.ts";
 import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import { nextTls } from "../../tls/observe-tls.ts";
-import { usesValueFiles } from "../../../resources/pod/value-files.ts";
 
 /**
  * Sets the StatefulSet's replica count, or creates the StatefulSet if it is missing. No other field of an existing one
@@ -72,7 +71,6 @@ function freshSettings(
     tlsMode: nextTls(dependencies, cluster, objects),
     layout: objects.secrets.layout,
     release: desiredEtcdRelease(cluster, undefined, record.release),
-    valueFiles: usesValueFiles(cluster, undefined, record.valueFiles),
     policy: canMountPolicy(dependencies, cluster),
   };
 }

@@ -44,6 +44,7 @@ export function recover(observation: Observation, decision: Decision): Decision 
   const chosen = survivors(observation).find(({ name }) => name === recovery.member);
   if (!chosen) return blocked(observation, notSurvivorMessage(observation, recovery));
   if (recovery.isInPlace) return failOverInPlace(observation, chosen);
+  if (recovery.imageProblem !== undefined) return blocked(observation, recovery.imageProblem);
   const [overwritten] = keptSeedVolume(observation);
   if (overwritten !== undefined) return blocked(observation, overwritten);
   return (

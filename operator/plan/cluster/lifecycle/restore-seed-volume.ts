@@ -106,14 +106,14 @@ function handleStrandedJob(observation: Observation, { uid }: Claim, { job }: Se
   return act({ kind: "DeleteClaim", ordinal: 0, uid }, "RestoringVolume", message, bootstrapping);
 }
 
-function runRestoreJob(observation: Observation, { uid }: Claim, { job, spaceProblem }: SeedRestore): Decision {
+function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem }: SeedRestore): Decision {
   const jobName = restoreJobName(observation.cluster.name);
   switch (job.kind) {
     case "Missing": {
-      if (spaceProblem !== undefined)
+      if (problem !== undefined)
         return wait(
           "RestoreFailed",
-          `cannot restore the volume: ${spaceProblem}`,
+          `cannot restore the volume: ${problem}`,
           RETRY_MS.manualFix,
           bootstrapOperation(observation),
         );

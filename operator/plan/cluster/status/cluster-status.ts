@@ -99,7 +99,7 @@ export function clusterStatus(
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
     ...(desired.defragment && { maintenance: { defragment: desired.defragment } }),
     ...runningVersions(observation),
-    ...(observation.statefulSet && { valueFiles: observation.statefulSet.usesValueFiles === true }),
+    ...(desired.pinnedImage && { pinnedImage: desired.pinnedImage }),
     ...(!observation.statefulSet && !wasBootstrapped(cluster) && { protectSurvivors: true }),
     ...(desired.isRestricted && { restricted: true }),
     endpoints: endpointsStatus(cluster, desired),

@@ -1,7 +1,6 @@
 import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
 import { LIMIT_NAMES } from "../../../../server/policy/policy.ts";
 import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
-import { podUsesValueFiles } from "../../../../operator/resources/pod/value-files.ts";
 import { LABELS, ordinalOfPod, podName, POLICY_FILE_KEY, policyConfigName } from "../../../../operator/types/names.ts";
 import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
@@ -41,6 +40,11 @@ export const BAD_CLASS = "missing";
 export const NON_EXPANDING_CLASS = "rigid";
 /** An image whose name contains this string exits immediately. */
 export const CRASHING_IMAGE = "crashing";
+/** An image whose name contains this string writes format 2, and exits on a volume that a current image has used. */
+export const IMAGE_WITH_OLD_FORMAT = "oldformat";
+const NEWER_FORMAT_LINE = JSON.stringify({
+  msg: "data directory /var/lib/kvorum has format 4, written by a newer release",
+});
 /** An image whose name contains this string ignores the policy file. */
 export const IMAGE_WITHOUT_POLICY = "nopolicy";
 /** An image whose name contains this string does not know the limit `leases`, and does not start with a file that has it. */
@@ -277,7 +281,9 @@ export class SimulatedEnvironment {
     const limitNames = containers[0]?.image.includes(IMAGE_WITHOUT_LEASES) ? undefined : LIMIT_NAMES;
     if (!limitNames && file?.includes('"leases"')) return this.#crash(pod);
     const policy = containers[0]?.image.includes(IMAGE_WITHOUT_POLICY) ? undefined : { file, limitNames };
-    if (podUsesValueFiles({ spec: { containers } })) disk.dataFormat = 2;
+    const dataFormat = containers[0]?.image.includes(IMAGE_WITH_OLD_FORMAT) ? 2 : 4;
+    if ((disk.dataFormat ?? 0) > dataFormat) return this.#crash(pod, NEWER_FORMAT_LINE);
+    disk.dataFormat = dataFormat;
     const release = podEtcdRelease({ spec: { containers } });
     const ip = `${this.#podDetails.network}.${String(Math.floor(++this.#addressCount / 250))}.${String((this.#addressCount % 250) + 1)}`;
     const quotaBytes = Number(flagValue(containers[0]?.command, "quota-backend-bytes"));
@@ -343,9 +349,9 @@ export class SimulatedEnvironment {
     return `${name} cannot mount its volume`;
   }
 
-  #crash({ metadata: { name }, ...pod }: StoredObject): string | undefined {
+  #crash({ metadata: { name }, ...pod }: StoredObject, message = "cannot open the data directory"): string | undefined {
     if (pod["status"] !== undefined) return undefined;
-    const lastState = { terminated: { exitCode: 1, message: "cannot open the data directory" } };
+    const lastState = { terminated: { exitCode: 1, message } };
     const containerStatuses = [{ name: "member", state: { waiting: { reason: "CrashLoopBackOff" } }, lastState }];
     this.#objects.setStatus("pods", name, {
       phase: "Running",

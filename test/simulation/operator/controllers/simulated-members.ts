@@ -30,7 +30,7 @@ export interface Disk {
   history?: readonly number[];
   /** Whether the member has found that it has writes that its primary lacks. */
   isDiverged?: boolean;
-  /** The format of the data directory. It rises when a pod that enables value files starts. */
+  /** The format of the data directory. It rises when a pod with a newer image starts. */
   dataFormat?: number;
   /** The number of entries in the WAL that the member has not applied, because it does not know of their commit. */
   unappliedEntries?: number;

@@ -68,7 +68,7 @@ test("a new site waits until its partner admits it and its quota suffices, and n
   patch("y", { server: { compatibility: null } });
   await waitForRoles(simulation, "Primary,Standby");
   const [x, y] = ["x", "y"].map((name) => simulation.cluster(name).status);
-  expect(y).toMatchObject({ clusterID: x.clusterID, etcdVersion: x.etcdVersion, valueFiles: true, restricted: true });
+  expect(y).toMatchObject({ clusterID: x.clusterID, etcdVersion: x.etcdVersion, restricted: true });
 });
 
 test("two new sites form a pair once each sees all of the other's volumes empty", async () => {

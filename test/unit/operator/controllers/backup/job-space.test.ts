@@ -126,7 +126,7 @@ test("the check before an in-place restore gets a volume for the stored file and
 test("a cluster that restores by itself learns the snapshot's size from the EtcdBackup", async () => {
   await restore({ jobs: limit("1Gi") }, {});
   const cluster = etcdCluster({ bootstrap: { restore: { storeRef: etcdBackup().spec.storeRef, key: "k" } } });
-  expect((await observeSeedRestore(fixture.dependencies, cluster))?.spaceProblem).toMatch(/at least 6Gi/);
+  expect((await observeSeedRestore(fixture.dependencies, cluster))?.problem).toMatch(/at least 6Gi/);
 });
 
 test("a restore of an unknown size gets a volume for the largest snapshot that fits its cluster", () => {

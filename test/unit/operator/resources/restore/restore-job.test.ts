@@ -1,7 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { memberClaim } from "../../../../../operator/resources/storage/member-claim.ts";
 import { restoreJob } from "../../../../../operator/resources/restore/restore-job.ts";
-import { podUsesValueFiles } from "../../../../../operator/resources/pod/value-files.ts";
 import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import { LABELS, memberSelector } from "../../../../../operator/types/names.ts";
@@ -106,19 +105,3 @@ test("the Job's deadline is six hours if the members' image is not the operator'
   expect(jobOf({ version: "0.0.9" }).spec.activeDeadlineSeconds).toBe(6 * 3600);
   expect(jobOf().spec.activeDeadlineSeconds).toBe(7 * 24 * 3600);
 });
-
-test.each([
-  [{}, "default", true],
-  [{}, "own", true],
-  [{ storage: { valueFiles: false } }, "default", false],
-  [{ version: "0.1.0" }, "default", false],
-  [{ version: "0.1.0", storage: { valueFiles: true } }, "default", true],
-  // Here the operator's image writes the data, and the pinned image may be unable to read value files.
-  [{ version: "0.1.0", storage: { valueFiles: true } }, "own", false],
-] as const)(
-  "a restore for %j, from a store with its %s ServiceAccount, enables value files: %s",
-  (spec, account, isOn) => {
-    const store = etcdBackupStore({ s3: { bucket: "b", ...(account === "own" && { serviceAccountName: "backups" }) } });
-    expect(podUsesValueFiles({ spec: podOf(spec, { ...SNAPSHOT, store }) })).toBe(isOn);
-  },
-);

@@ -220,7 +220,7 @@ test.each([
   ["a silent, deleted pod", stopping(unreachable(1, { terminating: true, node: { name: "n" } })), /x-1 \(n\) is down/],
   [
     "disk space",
-    { ...withJob(missingJob), seedRestore: { hasStore: true, job: missingJob, spaceProblem: "raise the limit" } },
+    { ...withJob(missingJob), seedRestore: { hasStore: true, job: missingJob, problem: "raise the limit" } },
     /raise the limit$/,
   ],
 ])("a restore says that it waits for %s", (_, observation, message) => {

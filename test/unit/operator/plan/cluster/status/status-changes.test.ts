@@ -184,24 +184,14 @@ test.each([
     { oldCopyUID: "c1" },
     { oldCopyUID: "c1" },
   ],
-  [
-    "the defaults of a new cluster",
-    { statefulSet: undefined },
-    { valueFiles: true },
-    { protectSurvivors: true, valueFiles: true },
-  ],
+  ["the defaults of a new cluster", { statefulSet: undefined }, {}, { protectSurvivors: true }],
   [
     "no new defaults for a bootstrapped cluster",
     { statefulSet: undefined },
     { clusterID: "c1" },
     { protectSurvivors: undefined },
   ],
-  [
-    "no new defaults beside a StatefulSet",
-    {},
-    {},
-    { protectSurvivors: undefined, valueFiles: false, restricted: undefined },
-  ],
+  ["no new defaults beside a StatefulSet", {}, {}, { protectSurvivors: undefined, restricted: undefined }],
   [
     "the last authentication while it is unknown",
     { cluster: { auth: {} } },
