@@ -110,7 +110,7 @@ that the old cluster reached, and the old watches fail with "compacted", so that
 /** A salvage always bumps the revision, because clients that cache a dropped key must read the data again. */
 const SALVAGE_BUMP = 1_000_000_000;
 
-const FLAW_WARNING = "--skip-hash-check has accepted a source that may lack acknowledged writes, or hold wrong data";
+const PROBLEM_WARNING = "--skip-hash-check has accepted a source that may lack acknowledged writes, or hold wrong data";
 
 const KEPT_VERSION_NOTE =
   "the member will run in mode 3.6, so that etcd 3.6 can take over; to upgrade, start it with --compatibility=3.7";
@@ -138,28 +138,28 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   toolLog("info", "restoring snapshot", logFields);
   const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasSeparateWalFolder };
   const target = { ...storage, cluster, bumpRevision, valueFiles, keepsVersion: true };
-  const acceptsFlaws = flags.skipHashCheck ?? false;
-  let flaw: string | undefined;
+  const acceptsProblems = flags.skipHashCheck ?? false;
+  let problem: string | undefined;
   if (flags.salvage === true) {
     if (!(await isFolder(file)))
       throw new CommandError(`--salvage needs a data directory, and ${file} is not one`, ExitCode.badArguments);
-    flaw = await salvageDataDir(
+    problem = await salvageDataDir(
       file,
       { ...target, bumpRevision: bumpRevision || SALVAGE_BUMP },
-      { keepsIdentity, acceptsFlaws },
+      { keepsIdentity, acceptsProblems },
     );
   } else if (await isFolder(file)) {
     const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
-    flaw = await withStoppedMember(file, { waitMs, advice }, (member) =>
-      restoreStoppedMember(target, { ...member, acceptsFlaws }),
+    problem = await withStoppedMember(file, { waitMs, advice }, (member) =>
+      restoreStoppedMember(target, { ...member, acceptsProblems }),
     );
   } else {
     // etcd seeks to the trailing hash before it checks anything else. Report the same error for a file that is too
     // short.
     if ((await fileSize(file)) < 32) throw new CommandError(`seek ${file}: invalid argument`);
-    await restoreSnapshot({ ...target, file, skipHashCheck: acceptsFlaws, hashPrefix: hashInThread });
+    await restoreSnapshot({ ...target, file, skipHashCheck: acceptsProblems, hashPrefix: hashInThread });
   }
-  if (flaw !== undefined) toolLog("warn", FLAW_WARNING, { path: file, error: flaw });
+  if (problem !== undefined) toolLog("warn", PROBLEM_WARNING, { path: file, error: problem });
   if (!keepsIdentity) logMembers(cluster);
   if ((await readKeptCompatibility(nodeDisk, folder)) !== undefined) toolLog("info", KEPT_VERSION_NOTE, {});
   toolLog("info", "restored snapshot", logFields);

@@ -38,11 +38,11 @@ const REASONS = {
   unapplied: "a lost write may have created it",
 } as const satisfies Record<Exclude<Dropped["kind"], "unknown">, string>;
 
-type SalvageChoices = Pick<SalvageOptions, "keepsIdentity" | "acceptsFlaws">;
+type SalvageChoices = Pick<SalvageOptions, "keepsIdentity" | "acceptsProblems">;
 
 /**
  * Runs `etcdutl snapshot restore DATA-DIR --salvage`, and prints a line for everything that it drops. Returns the
- * flaw that it has accepted, if any.
+ * problem that it has accepted, if any.
  */
 export async function salvageDataDir(
   dataDir: string,
@@ -78,7 +78,7 @@ export async function salvageDataDir(
   for (const { file, reason } of report.corrected) toolLog("warn", "corrected a flipped bit", { file, reason });
   for (const dropped of report.dropped) process.stdout.write(`${droppedLine(dropped)}\n`);
   toolLog("info", "salvaged the data directory", { path: dataDir, dropped: report.dropped.length });
-  return report.flaw;
+  return report.problem;
 }
 
 async function salvageStore(

@@ -17,7 +17,7 @@ import { DataFolderError, type DataFolder } from "../data-folder.ts";
 import { checkLogPositions } from "../safeguards/data-verdict.ts";
 import { inspectData } from "../safeguards/inspect-data.ts";
 import { loadStore } from "../store/load-store.ts";
-import { divergenceOf } from "./source-flaw.ts";
+import { divergenceOf } from "./source-problem.ts";
 
 const FLUSH_BYTES = 256 * 1024;
 

@@ -11,7 +11,7 @@ import { hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
 import { readStoreIdentity, separateWalFolder } from "../safeguards/identity-marker.ts";
 import { applyRemainingLog } from "./apply-remaining-log.ts";
 import { restoreRows, type RestoreTarget } from "./restore-snapshot.ts";
-import { flawedSourceError } from "./source-flaw.ts";
+import { refusedSourceError } from "./source-problem.ts";
 
 /** The number of bytes to read from a store at a time. */
 const READ_BYTES = 1024 * 1024;
@@ -23,22 +23,22 @@ export interface RestoredMember {
   readonly folder: DataFolder;
   readonly store: Store;
   /** Whether to restore a member that has diverged, or whose WAL cannot be applied to its end. */
-  readonly acceptsFlaws: boolean;
+  readonly acceptsProblems: boolean;
 }
 
 /**
  * Restores from a stopped member's store and WAL, and writes to neither. It needs no hash check, because reading them
- * verifies their checksums. Returns the flaw that it has accepted, if any.
+ * verifies their checksums. Returns the problem that it has accepted, if any.
  */
 export async function restoreStoppedMember(
   target: RestoreTarget,
-  { folder, store, acceptsFlaws }: RestoredMember,
+  { folder, store, acceptsProblems }: RestoredMember,
 ): Promise<string | undefined> {
   const changes: Changes = new Map();
-  const flaw = await applyLog(target, folder, withChanges(store, changes));
-  if (flaw !== undefined && !acceptsFlaws) throw flawedSourceError(flaw);
+  const problem = await applyLog(target, folder, withChanges(store, changes));
+  if (problem !== undefined && !acceptsProblems) throw refusedSourceError(problem);
   await restoreRows(target, changedRows(store, changes), folder.root);
-  return flaw;
+  return problem;
 }
 
 async function applyLog({ disk }: RestoreTarget, folder: DataFolder, store: Store): Promise<string | undefined> {

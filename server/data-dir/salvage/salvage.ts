@@ -12,7 +12,7 @@ import { WalError } from "../../wal/wal-error.ts";
 import { initialState, type BootstrapState } from "../bootstrap/bootstrap.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { RestoreError, restoreRows, type RestoreTarget } from "../restore/restore-snapshot.ts";
-import { divergenceOf, flawedSourceError } from "../restore/source-flaw.ts";
+import { divergenceOf, refusedSourceError } from "../restore/source-problem.ts";
 import { EMPTY_ORIGIN } from "../safeguards/data-origin.ts";
 import {
   readLogIdentity,
@@ -38,7 +38,7 @@ export interface SalvageOptions {
   /** Whether the result is the same member of the same cluster, and not a member of the target's new cluster. */
   readonly keepsIdentity: boolean;
   /** Whether to salvage a member that has diverged. */
-  readonly acceptsFlaws: boolean;
+  readonly acceptsProblems: boolean;
 }
 
 /** The differences between a salvaged data directory and its source. */
@@ -46,7 +46,7 @@ export interface SalvageReport {
   readonly dropped: readonly Dropped[];
   readonly corrected: readonly Damage[];
   /** The divergence that was accepted, if any. */
-  readonly flaw: string | undefined;
+  readonly problem: string | undefined;
 }
 
 /** A copy of the readable rows, and the entries that must be applied to it. */
@@ -69,8 +69,8 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
   const unapplied = await replayEntries({ source, copy, survivors, lostKeys: lostCurrent }, entries);
   const selection = selectKeys(survivors, lostCurrent, unapplied);
   const { lostSpans, machine } = survivors;
-  const flaw = divergenceOf(machine, owner?.selfId);
-  if (flaw !== undefined && !options.acceptsFlaws) throw flawedSourceError(flaw);
+  const problem = divergenceOf(machine, owner?.selfId);
+  if (problem !== undefined && !options.acceptsProblems) throw refusedSourceError(problem);
   const highest = lostSpans.reduce((newest, { to }) => Math.max(newest, to), machine.mvcc.currentRevision);
   const skippedEntries = (entries.at(-1)?.index ?? machine.consistentIndex) - machine.consistentIndex;
   const bumpRevision = target.bumpRevision + highest + skippedEntries - selection.lastKeptRevision;
@@ -80,7 +80,7 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
     keptRows(source, copy, survivors, selection),
     options.folder.root,
   );
-  return { dropped: selection.dropped, corrected, flaw };
+  return { dropped: selection.dropped, corrected, problem };
 }
 
 /**

@@ -26,9 +26,9 @@ import {
 } from "../stopped-member.ts";
 import { watchOrder } from "../watch-order.ts";
 
-async function restore({ disk, folder, rows }, acceptsFlaws = false) {
+async function restore({ disk, folder, rows }, acceptsProblems = false) {
   const [target, store] = [restoreTarget(disk), await storeWith(rows)];
-  const failure = await restoreStoppedMember(target, { folder, store, acceptsFlaws });
+  const failure = await restoreStoppedMember(target, { folder, store, acceptsProblems });
   expect(rowTexts(await rowsOf(store, { from: Uint8Array.of(0) })), "the source").toEqual(rowTexts(rows));
   expect(store.openScans).toBe(0);
   const machine = await target.load();
@@ -67,7 +67,7 @@ test.each([
   ["has lost its WAL", [], ({ disk }) => disk.remove("/wal"), "stored"],
   ["which the other members failed to apply", [], ({ rows }) => rows.push(DIVERGED_ROW), "logged"],
   ["has the CORRUPT alarm", [corrupt(MEMBER.selfId)], () => {}, "logged"],
-])("a restore refuses a source, unless its flaws are accepted: %s", async (reason, logged, spoil, a) => {
+])("a restore refuses a source, unless its problems are accepted: %s", async (reason, logged, spoil, a) => {
   const member = await stoppedMember([put("a", "stored")], [put("a", "logged"), ...logged], { walFolder: "/wal" });
   await spoil(member);
   member.rows.sort(([left], [right]) => Buffer.compare(left, right));
@@ -80,11 +80,11 @@ test("a restore accepts a member whose peer has the CORRUPT alarm", async () => 
   expect(await restore(await stoppedMember([put("a")], [corrupt(1n)]))).toMatchObject({ failure: undefined });
 });
 
-test("a salvage refuses a member with the CORRUPT alarm, unless its flaws are accepted", async () => {
+test("a salvage refuses a member with the CORRUPT alarm, unless its problems are accepted", async () => {
   const member = await damagedMember({ stored: [put("a")], logged: [corrupt(MEMBER.selfId)] });
   await expect(salvage(member, restoreTarget())).rejects.toThrow(/has the CORRUPT alarm.*--skip-hash-check/);
-  const { flaw } = await salvage({ ...member, acceptsFlaws: true }, restoreTarget());
-  expect(flaw).toContain("has the CORRUPT alarm");
+  const { problem } = await salvage({ ...member, acceptsProblems: true }, restoreTarget());
+  expect(problem).toContain("has the CORRUPT alarm");
 });
 
 test("a backup of a stopped member with the CORRUPT alarm does not count as whole", async () => {

@@ -13,9 +13,9 @@ export function divergenceOf({ failedEntries, alarms }: StateMachine, selfId: No
 }
 
 /** Returns the error for a data directory whose restore may lack acknowledged writes, or hold wrong ones. */
-export function flawedSourceError(flaw: string): RestoreError {
+export function refusedSourceError(problem: string): RestoreError {
   return new RestoreError(
-    `the source may lack acknowledged writes, or hold wrong data: ${flaw}. Nothing was restored. If no better source ` +
+    `the source may lack acknowledged writes, or hold wrong data: ${problem}. Nothing was restored. If no better source ` +
       "exists, accept this one with --skip-hash-check",
   );
 }
