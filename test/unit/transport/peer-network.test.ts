@@ -680,7 +680,7 @@ test("closing the network closes all streams, and a peer that is added later sta
   expect(member1.network.activeSinceMs(N2)).toBeUndefined();
 });
 
-test("a stream request has exactly the same headers as etcd's", async () => {
+test("a stream request has etcd's headers, and the ticket for records", async () => {
   const requestLines: string[] = [];
   const server = createServer((request, response) => {
     requestLines.push(`${request.method} ${request.url}`);
@@ -696,7 +696,7 @@ test("a stream request has exactly the same headers as etcd's", async () => {
     clock: new ManualClock(),
     peers: [{ id: N2, peerUrls: [`http://127.0.0.1:${port}`] }],
   });
-  await vi.waitFor(() => expect(requestLines).toHaveLength(14), WAIT_OPTIONS);
+  await vi.waitFor(() => expect(requestLines).toHaveLength(16), WAIT_OPTIONS);
   const headers = [
     "X-Server-From: 9ee4bcfe6709567f",
     "X-Server-Version: 3.6.16",
@@ -704,6 +704,7 @@ test("a stream request has exactly the same headers as etcd's", async () => {
     "X-Etcd-Cluster-Id: ddf4329fc855aa38",
     `X-Peerurls: ${member1.url}`,
     "X-Raft-To: c1dda8f7168399ba",
+    `X-Kvorum-Ticket: ${member1.network.tickets.own}`,
   ];
   expect(requestLines.toSorted()).toEqual(
     [
