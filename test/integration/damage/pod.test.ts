@@ -136,3 +136,23 @@ test.concurrent("a newer format is not damage, so the process exits", async (con
   expect(server.lastLog(1)).toContain("written by a newer release");
   expect(server.lineWith("found damaged data")).toBeUndefined();
 });
+
+test.concurrent(
+  "a pod whose data is removed reports and confirms damage, so that the operator can replace it",
+  async (context) => {
+    const pod = await (await podWithData(context)).start();
+    await pod.reaches("Running");
+    const file = join(pod.server.dataDir, "member");
+    rmSync(file, { recursive: true, maxRetries: 5 });
+    await pod.server.logged("this member has lost its files");
+    expect(await verify(pod, "first")).toMatchObject({
+      damage: expect.arrayContaining([expect.objectContaining({ reason: "the directory was removed or replaced" })]),
+      verification: { request: "first", state: "Damaged" },
+    });
+    expect([(await pod.probe("/readyz", "health")).status, (await pod.probe("/livez", "health")).status]).toEqual([
+      503, 200,
+    ]);
+    await pod.server.stop();
+    expect(pod.server.exit).toBe(0);
+  },
+);

@@ -126,11 +126,9 @@ export async function observeCluster(
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
   const { policy, policyConfig } = observePolicy(dependencies, cluster, objects, pods);
-  const inputs = { isRestricted, externalAddresses, tlsMode: tls.mode, minAvailable, policyConfig, pods, members };
-  const desiredResources = desiredObjects(dependencies, safeCluster, objects, {
-    ...inputs,
-    templateChange: safeChange,
-  });
+  const access = { isRestricted, externalAddresses, tlsMode: tls.mode };
+  const inputs = { ...access, minAvailable, policyConfig, templateChange: safeChange };
+  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, pods, members });
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
   const settings = { ...clusterSettings(cluster, objects), isRestricted, outside: externalAddresses, tls };
