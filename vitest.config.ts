@@ -6,7 +6,7 @@ import { LONG_SIMULATIONS, LONGER_FILES, LONGER_PROJECT, UNIT_FILES } from "./to
  * share a process, and each module is loaded and compiled only once.
  */
 const SHARED_PROCESS_TESTS = [
-  "test/unit/{api,apply,auth,backend,base,cluster,config,consensus,http2,lease,memory,mvcc}/**/*.test.ts",
+  "test/unit/{api,apply,auth,backend,base,checksums,cluster,config,consensus,http2,lease,memory,mvcc}/**/*.test.ts",
   "test/unit/{policy,proto,raft,replica,scheduling,snapshot,data-dir,wal}/**/*.test.ts",
   "test/unit/operator/{plan,resources,types}/**/*.test.ts",
   "test/simulation/{raft,cluster}/**/*.test.ts",

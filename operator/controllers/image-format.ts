@@ -9,7 +9,7 @@ import type { StoredPod } from "./cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 
 /** The format of every data directory that the operator's image writes. */
-const WRITTEN_FORMAT = 4;
+export const WRITTEN_FORMAT = 4;
 
 /** An existing cluster, or the one that a restore would create. */
 export interface RestoreTarget extends Pick<EtcdCluster, "status"> {

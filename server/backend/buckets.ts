@@ -44,6 +44,15 @@ export const KEY_PREFIX: number = PREFIX.key;
 /** The first byte of the rows that list the value files. They belong to no bucket, and only the store reads them. */
 export const VALUE_FILES_PREFIX = 0x02;
 
+/**
+ * The first byte of the rows that hold the digests of all others. Every batch changes some, so they sort near the newest
+ * records. Each new table of LevelDB would otherwise overlap all older ones.
+ */
+export const DIGESTS_PREFIX = 0xfe;
+
+/** The bytes with which the store key of every page of the saved index begins. All other private rows sort before. */
+export const INDEX_PAGES_FROM: Uint8Array = Uint8Array.of(PREFIX.private, "~".charCodeAt(0));
+
 /** Rows of bucket `meta`, as etcd names them. */
 export const META = {
   consistentIndex: ascii("consistent_index"),

@@ -1,8 +1,9 @@
 import { compareBytes } from "../base/bytes.ts";
 import type { Damage } from "../ports/damage-error.ts";
-import { KEY_PREFIX } from "./buckets.ts";
+import { ALL_BUCKETS, KEY_PREFIX } from "./buckets.ts";
 import { decodeRevision, rowKey, type RevisionKey } from "./revision.ts";
 import type { RowStore } from "./store.ts";
+import { forEachRow } from "./read-ahead.ts";
 
 /** The store keys from `first` to `last`, both included. */
 export interface KeyBounds {
@@ -52,8 +53,13 @@ export function namedRecords(findings: readonly Damage[]): readonly RevisionKey[
   );
 }
 
-/** Reads the records that these findings name. Rejects if one of them still exists and cannot be read. */
-export async function recheckRecords(store: Pick<RowStore, "getMany">, findings: readonly Damage[]): Promise<void> {
+/**
+ * Reads the records that these findings name, and rejects if one of them still exists and cannot be read. A finding
+ * that names only the store's folder, as that of a digest does, needs a read of all rows.
+ */
+export async function recheckFindings(store: RowStore, findings: readonly Damage[]): Promise<void> {
   const keys = namedRecords(findings).map(rowKey);
   if (keys.length > 0) await store.getMany(keys);
+  if (findings.some(({ file, revision }) => revision === undefined && /store-[0-9a-f]+$/.test(file)))
+    await forEachRow(store, ALL_BUCKETS, () => undefined);
 }

@@ -48,3 +48,17 @@ export async function forEachRow(
     await scan.close();
   }
 }
+
+/** Returns the first rows of a range, with the limits of `StoreScan.next`. */
+export async function firstRows(
+  store: Pick<RowStore, "scan">,
+  range: StoreRange,
+  ...limits: Parameters<StoreScan["next"]>
+): Promise<readonly StoreRow[]> {
+  const scan = store.scan(range);
+  try {
+    return await scan.next(...limits);
+  } finally {
+    await scan.close();
+  }
+}

@@ -3,7 +3,7 @@ import type { Store } from "./store.ts";
 /** Returns a store's methods as a plain object, so that a wrapper can spread it and override some of them. */
 export function storeMethods(store: Store): Store {
   return {
-    getMany: (keys) => store.getMany(keys),
+    getMany: (keys, options) => store.getMany(keys, options),
     write: (operations, options) => store.write(operations, options),
     scan: (range, options) => store.scan(range, options),
     compact: (range, onMoved) => store.compact(range, onMoved),

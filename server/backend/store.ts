@@ -7,6 +7,11 @@ export interface StoreOperation {
   readonly value: Uint8Array | undefined;
   /** For a delete, an upper bound on the size of the deleted value, if the caller knows one. */
   readonly deletedBytes?: number | undefined;
+  /**
+   * For the delete of a record, whether the caller knows that the store has it, and that no other operation of the batch
+   * changes it. The store then need not look it up.
+   */
+  readonly isStored?: boolean | undefined;
 }
 
 export type StoreRow = readonly [key: Uint8Array, value: Uint8Array];
@@ -47,7 +52,7 @@ export interface RowStore {
    * Returns the values in the order of the keys, with undefined for a missing key. The values may share memory, so copy
    * a value before keeping it for long.
    */
-  getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
+  getMany(keys: readonly Uint8Array[], options?: LookupOptions): Promise<readonly (Uint8Array | undefined)[]>;
   /**
    * Writes a batch atomically, ordered after every earlier write. With `sync`, this write and all earlier ones survive
    * a power failure. A power failure after a write without `sync` may leave the store unusable.
@@ -76,11 +81,14 @@ export interface RowStore {
   close(): Promise<void>;
 }
 
+export interface LookupOptions {
+  /** Whether a record that damage hides may count as missing. To prove that one is missing takes a short scan. */
+  readonly trustsMisses?: boolean;
+}
+
 export interface ScanOptions {
   /** Whether the scan reads no value files, and returns pointers (`value-pointer`) in place of their records. */
   readonly keepsPointers?: boolean;
-  /** Whether a scan whose range has known damage fails only when it gets there, and not at its first read. */
-  readonly readsUpToDamage?: boolean;
 }
 
 /** A member's store, which may keep large records in value files beside its rows. */

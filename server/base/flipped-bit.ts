@@ -1,5 +1,8 @@
 import { crc32c, POLYNOMIAL } from "./crc32c.ts";
 
+/** Up to this size, wider damage looks like one flipped bit in at most one of 8,000 cases. */
+export const MAX_CORRECTED_BYTES = 64 * 1024;
+
 /**
  * Flips the one bit that makes the bytes match a CRC-32C, and returns whether they match now. A bit that has flipped in
  * the checksum itself needs no change. Two wrong bits are never mistaken for one. Wider damage is, with a probability

@@ -59,14 +59,13 @@ export function copyIfView(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Prepares many arrays for being kept in memory for some time. Small arrays that have their own buffer, such as those
+ * Prepares many arrays for being kept in memory for some time. Arrays that have a small buffer, such as those
  * from leveldown, are copied into slabs. Otherwise V8 would block the event loop while it frees the old buffers one by
  * one.
  */
 export function packIntoSlabs(arrays: readonly Uint8Array[]): Uint8Array[] {
   const slab = new Slab(arrays.reduce((sum, { length }) => sum + length, 0));
   return arrays.map((bytes) => {
-    if (bytes.length > MAX_SLAB_ALLOCATION_BYTES || bytes.byteLength < bytes.buffer.byteLength) return bytes;
-    return slab.copyOf(bytes);
+    return bytes.buffer.byteLength > MAX_SLAB_ALLOCATION_BYTES ? bytes : slab.copyOf(bytes);
   });
 }

@@ -1,6 +1,5 @@
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { Config } from "../config/config.ts";
 import { loadConfig } from "../config/load-config.ts";
 import { parseArguments } from "../config/sources/parse-arguments.ts";
@@ -24,7 +23,6 @@ export interface PodSettings {
   readonly tls: TlsMode;
   /** The directory with `ca.crt`, `tls.crt` and `tls.key`. It is unused without TLS. */
   readonly tlsFolder: string;
-  readonly valueFiles: ValueFilesMode;
   /** The file with the limits and audit rules of the EtcdCluster. */
   readonly policyFile?: string | undefined;
 }
@@ -103,7 +101,7 @@ export function memberConfig(
   // compatibility mode 3.6 rejects setting both names.
   const userFlags = etcdFlags.filter((flag) => pod.tls === "off" || !OLD_SKIP_SAN_FLAG.test(flag));
   const loaded = loadConfig({
-    args: [DEFAULT_COMPATIBILITY_FLAG, `--value-files=${pod.valueFiles}`, ...userFlags, ...derivedFlags(pod)],
+    args: [DEFAULT_COMPATIBILITY_FLAG, ...userFlags, ...derivedFlags(pod)],
     env: {},
     readFile: () => "",
   });

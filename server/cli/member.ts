@@ -103,7 +103,7 @@ If the volume already belongs to this pod, the member starts immediately. Otherw
 receives a permit that the operator has signed for this pod. On the peer port, GET /kvorum/v1/identity reports the
 member's state, and POST /kvorum/v1/permit accepts a permit.
 
-The member runs with --value-files=off, unless KVORUM_VALUE_FILES is "on". KVORUM_POLICY_FILE sets --policy-file.
+KVORUM_POLICY_FILE sets --policy-file.
 While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and reports the results in its identity.
 
   kvorum member --cluster-uid $UID --permit-public-key $KEY --peer-host-suffix x-peers.default.svc \\
@@ -206,7 +206,6 @@ function parsePodSettings(flags: MemberFlags): PodSettings {
     tls: parseTlsMode(flags.tls),
     tlsFolder: flags.tlsFolder,
     // Never `auto`, because a newer image alone must not change the format of a cluster's new volumes.
-    valueFiles: process.env["KVORUM_VALUE_FILES"] === "on" ? "on" : "off",
     policyFile: process.env["KVORUM_POLICY_FILE"],
   };
 }

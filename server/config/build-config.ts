@@ -1,4 +1,3 @@
-import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import { isValidBcryptCost, parseAuthToken } from "./features/auth-token.ts";
 import type { AuthTokenConfig } from "./features/auth-token.ts";
 import { parseAutoCompaction } from "./features/auto-compaction.ts";
@@ -113,7 +112,6 @@ function limitsSection(settings: Settings) {
   return {
     quotaBackendBytes: settings.get("quota-backend-bytes"),
     policyFile: settings.get("policy-file") || undefined,
-    valueFiles: settings.get("value-files") as ValueFilesMode,
     ioThreads: settings.get("io-threads"),
     valueCacheBytes: settings.get("value-cache-bytes"),
     backendBatchIntervalMs: settings.get("backend-batch-interval"),

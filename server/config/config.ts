@@ -1,4 +1,3 @@
-import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { Compatibility } from "../base/compatibility.ts";
 import type { AuthTokenConfig } from "./features/auth-token.ts";
 import type { AutoCompaction } from "./features/auto-compaction.ts";
@@ -94,7 +93,6 @@ export interface Config {
   readonly quotaBackendBytes: number;
   /** The file with the tenants' limits and the audit rules. */
   readonly policyFile: string | undefined;
-  readonly valueFiles: ValueFilesMode;
   readonly ioThreads: number;
   /** For this field and the next two, 0 selects the default. */
   readonly valueCacheBytes: number;

@@ -1,25 +1,20 @@
 import { ExplainedError } from "../base/explained-error.ts";
-import { dirname, join } from "node:path";
-import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
+import { basename, dirname, join } from "node:path";
 import type { Index } from "../base/ids.ts";
 import { DamageError, type Damage } from "../ports/damage-error.ts";
 import type { Disk } from "../ports/disk.ts";
 import { readSmallFile, writeDurableFile } from "./durable-file.ts";
 import { makeDurableFolder } from "./durable-folder.ts";
-import { ensureEtcdGuard, etcdDatabasePath, hasConversionMarker, hasEtcdDatabase } from "./safeguards/etcd-guard.ts";
+import {
+  ensureEtcdGuard,
+  etcdDatabasePath,
+  hasConversionMarker,
+  hasEtcdDatabase,
+  isFile,
+} from "./safeguards/etcd-guard.ts";
 
-/** The versions in `member/format`. A higher one means that a newer release wrote the data directory. */
-export const DataFormat = {
-  /** LevelDB holds every record. */
-  inline: 1,
-  /** Large records are in value files, and LevelDB holds pointers to them. */
-  valueFiles: 2,
-  /** Like format 2, and the log and the store may hold a standby's members and switchovers. */
-  standby: 3,
-} as const;
-
-/** One of the versions in `DataFormat`. */
-export type DataFormat = (typeof DataFormat)[keyof typeof DataFormat];
+/** The version in `member/format`. A member migrates a directory with a lower one, and refuses a higher one. */
+export const DATA_FORMAT = 4;
 
 const STORE_FOLDER = /^store-([0-9a-f]{16})$/;
 
@@ -30,12 +25,19 @@ export interface DataFolder {
   readonly wal: string;
   /** The folder for incoming and outgoing snapshots. */
   readonly snapshots: string;
+  /** The folder that holds the store. It has the path of etcd's database, which backup scripts copy. */
+  readonly stores: string;
 }
 
 /** Returns the paths in a data directory. The WAL may be outside it. */
 export function dataFolder(root: string, walFolder: string | undefined): DataFolder {
-  const member = join(root, "member");
-  return { root, member, wal: walFolder || join(member, "wal"), snapshots: join(member, "snap") };
+  return dataFolderAt(root, join(root, "member"), walFolder);
+}
+
+/** Like `dataFolder`, for a member folder that does not have its final name yet. */
+export function dataFolderAt(root: string, member: string, walFolder: string | undefined): DataFolder {
+  const snapshots = join(member, "snap");
+  return { root, member, wal: walFolder || join(member, "wal"), snapshots, stores: etcdDatabasePath({ snapshots }) };
 }
 
 /** Returns the path of the lock that a member holds in its data directory, and in the folder of its WAL. */
@@ -50,7 +52,7 @@ export function restoringFolder(root: string): string {
 
 /** Returns the folder of a store that was created at `index`, which is 0 or the index of a snapshot. */
 export function storeFolder(folder: DataFolder, index: Index): string {
-  return join(folder.member, `store-${index.toString(16).padStart(16, "0")}`);
+  return join(folder.stores, `store-${index.toString(16).padStart(16, "0")}`);
 }
 
 /** Returns the index in the name of a store's folder. */
@@ -63,10 +65,19 @@ export function parseStoreIndex(name: string): Index {
  * complete, so the newest store is the valid one.
  */
 export async function newestStoreFolder(disk: Disk, folder: DataFolder): Promise<string | undefined> {
-  if (!(await disk.exists(folder.member))) return undefined;
-  const names = (await disk.list(folder.member)).filter((name) => STORE_FOLDER.test(name));
-  const newest = names.at(-1);
-  return newest === undefined ? undefined : join(folder.member, newest);
+  return (await allStoreFolders(disk, folder)).at(-1);
+}
+
+/** Returns the stores of a data directory, oldest first. Older formats keep theirs directly in `member`. */
+export async function allStoreFolders(disk: Disk, folder: DataFolder): Promise<readonly string[]> {
+  const paths = [...(await storeFolders(disk, folder.member)), ...(await storeFolders(disk, folder.stores))];
+  return paths.toSorted((a, b) => parseStoreIndex(basename(a)) - parseStoreIndex(basename(b)));
+}
+
+/** Returns the stores in a folder, oldest first. The path may be missing, or be etcd's database. */
+export async function storeFolders(disk: Disk, path: string): Promise<readonly string[]> {
+  if (!(await disk.exists(path)) || (await isFile(disk, path))) return [];
+  return (await disk.list(path)).filter((name) => STORE_FOLDER.test(name)).map((name) => join(path, name));
 }
 
 /**
@@ -74,15 +85,14 @@ export async function newestStoreFolder(disk: Disk, folder: DataFolder): Promise
  * undo them.
  */
 export async function syncDirectoryEntries(disk: Disk, folder: DataFolder): Promise<void> {
+  // A store may have moved from `member` to this folder, so it comes first.
+  if ((await storeFolders(disk, folder.stores)).length > 0) await disk.syncFolder(folder.stores);
   for (const path of [folder.wal, dirname(folder.wal), folder.member]) await disk.syncFolder(path);
 }
 
 /** Removes stores that a newer one has replaced, and incomplete files from a crash. */
 export async function removeLeftovers(disk: Disk, folder: DataFolder, currentStorePath: string): Promise<void> {
-  for (const name of await disk.list(folder.member)) {
-    const path = join(folder.member, name);
-    if (name.startsWith("store-") && path !== currentStorePath) await disk.remove(path);
-  }
+  for (const path of await allStoreFolders(disk, folder)) if (path !== currentStorePath) await disk.remove(path);
   for (const name of await disk.list(folder.snapshots)) {
     // Leave other files alone. --wal-dir may have put the WAL here. Only earlier releases write backlog files.
     if (name.startsWith("store-") || name.endsWith(".snap.db") || name.endsWith(".backlog"))
@@ -161,18 +171,9 @@ export async function prepareDataFolder(disk: Disk, folder: DataFolder): Promise
     for (const path of [folder.root, folder.member, dirname(folder.wal), folder.snapshots]) {
       await makeDurableFolder(disk, path);
     }
-    await writeFormat(disk, folder, await lowestFormat(disk, folder));
+    await writeFormat(disk, folder);
   }
-  // The guard is a directory at etcd's database path that stops etcd from starting here. It must be created after the
-  // format file, because without that file older releases mistake the guard for etcd's database.
   await ensureEtcdGuard(disk, folder);
-}
-
-/** Returns the lowest format that fits the files. A store may already exist, if only its format file was lost. */
-async function lowestFormat(disk: Disk, folder: DataFolder): Promise<DataFormat> {
-  const store = await newestStoreFolder(disk, folder);
-  const names = store === undefined ? [] : await disk.list(store);
-  return names.some((name) => name.endsWith(VALUE_FILE_SUFFIX)) ? DataFormat.valueFiles : DataFormat.inline;
 }
 
 /** Checks whether a Kvorum member has ever initialized the data directory. */
@@ -185,22 +186,21 @@ function formatFile(folder: DataFolder): string {
 }
 
 /** Replaces the format file atomically and durably. */
-export function writeFormat(disk: Disk, folder: DataFolder, format: DataFormat): Promise<void> {
-  return writeDurableFile(disk, formatFile(folder), `${String(format)}\n`);
+export function writeFormat(disk: Disk, folder: DataFolder): Promise<void> {
+  return writeDurableFile(disk, formatFile(folder), `${String(DATA_FORMAT)}\n`);
 }
 
 /** Reads the format file. Throws a DataFolderError if it is unreadable, or if a newer release wrote it. */
-export async function readFormat(disk: Disk, folder: DataFolder): Promise<DataFormat> {
+export async function readFormat(disk: Disk, folder: DataFolder): Promise<number> {
   const path = formatFile(folder);
   const version = Number.parseInt((await readSmallFile(disk, path)) ?? "", 10);
-  if (version <= DataFormat.inline) return DataFormat.inline;
-  if (version === DataFormat.valueFiles || version === DataFormat.standby) return version;
+  if (version <= DATA_FORMAT) return version;
   if (Number.isNaN(version))
     throw new DataFolderError(
       `data directory ${folder.root}: ${path} does not contain a format version: remove it, and the next start re-creates it`,
     );
   throw new NewerFormatError(
     `data directory ${folder.root} has format ${String(version)}, written by a newer release; this ` +
-      `release supports formats up to ${String(DataFormat.standby)}: start the newer release again`,
+      `release supports formats up to ${String(DATA_FORMAT)}: start the newer release again`,
   );
 }

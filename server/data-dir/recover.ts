@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import { hexId } from "../base/ids.ts";
+import { hexId, type NodeId } from "../base/ids.ts";
 import type { RecoveredState } from "../apply/state-loader.ts";
 import { StateMachine } from "../apply/state-machine.ts";
 import { DAMAGE_ADVICE, WAL_DAMAGE_ADVICE } from "../ports/disk-error.ts";
@@ -14,7 +14,8 @@ import {
   checkDataFolder,
   damagedFolderError,
   DataFolderError,
-  DataFormat,
+  DATA_FORMAT,
+  readFormat,
   prepareDataFolder,
   removeLeftovers,
   storeFolder,
@@ -22,7 +23,6 @@ import {
   type DataFolder,
 } from "./data-folder.ts";
 import { hasOwnWalLock } from "./data-dir-lock.ts";
-import { openInFormat, updateFormat } from "./data-format.ts";
 import { DivergenceMarker, hasDivergenceMarker } from "./safeguards/divergence-marker.ts";
 import { inspectData } from "./safeguards/inspect-data.ts";
 import {
@@ -50,6 +50,10 @@ import type { Recovered, RecoveredMember, RecoverOptions } from "./recovered.ts"
 import { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import { warnOfUnreadableNames } from "./store/warn-of-unreadable-names.ts";
+import type { Store } from "../backend/store.ts";
+import { unlessUnreadable } from "../ports/damage-error.ts";
+import { hasStandbyFormat, migrateDataFolder } from "./migrate-data-folder.ts";
+import { hasStandbyMarker } from "./safeguards/standby-marker.ts";
 
 /**
  * Resumes a member from its data directory, or bootstraps a new one. If the WAL and the store do not belong together,
@@ -82,13 +86,14 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     await prepareDataFolder(disk, folder);
     const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
     const resumed = verdict.kind === "resume" ? await restart(options, verdict) : undefined;
-    const member = resumed ? await updateFormat(options, resumed) : await firstStart(options);
+    const member = resumed ? await migrateDataFolder(options, resumed) : await firstStart(options);
     // The removal marker records that peers reported this member as removed. Such reports do not apply to a new member,
     // and --force-new-cluster overrides them.
     if (member.isFirstStart || options.forcesNewCluster) await removalMarker.clear();
     await recordForceNewCluster(options);
-    const isDiverged = member.format === DataFormat.standby && (await hasDivergenceMarker(disk, folder));
-    return { ...member, removalMarker, divergence: new DivergenceMarker(options, isDiverged), lock: { release } };
+    const divergence = new DivergenceMarker(options, await hasDivergenceMarker(disk, folder));
+    const hasHadStandby = (await hasStandbyMarker(disk, folder)) || (await hasStandbyFormat(disk, folder));
+    return { ...member, removalMarker, divergence, hasHadStandby, lock: { release } };
   } catch (error) {
     await release();
     // These errors mean that the contents of the WAL or the store cannot be read.
@@ -110,12 +115,10 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
   const logIdentity = verdict.log.identity ?? newLogIdentity(verdict.log.contents, options.random);
   const storeInfo = verdict.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
   const store = verdict.store
-    ? await openInFormat(options, storeInfo.folder)
+    ? await options.openStore(storeInfo.folder, { migrates: (await readFormat(disk, folder)) === DATA_FORMAT })
     : await makeStore(options, storeInfo.folder, logIdentity);
   try {
-    const machine = new StateMachine({ ...options.machine, memberId: selfId });
-    const metered = meteredStore(store, (_, bytes) => options.onLoaded?.(bytes));
-    const state = await loadStore(metered, machine);
+    const { machine, state } = await loadMachine(options, store, selfId);
     if (!hasTerm && state.index === 0) {
       await store.close();
       return undefined;
@@ -150,6 +153,20 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
 }
 
 type Resumable = Extract<DataVerdict, { kind: "resume" }>;
+
+/** Loads the store. If that meets unreadable rows, it reads all records, because those may be pages of the saved index. */
+async function loadMachine(
+  options: RecoverOptions,
+  store: Store,
+  memberId: NodeId,
+): Promise<{ readonly machine: StateMachine; readonly state: RecoveredState }> {
+  const metered = meteredStore(store, (_, bytes) => options.onLoaded?.(bytes));
+  const load = async (usesSavedIndex: boolean): ReturnType<typeof loadMachine> => {
+    const machine = new StateMachine({ ...options.machine, memberId });
+    return { machine, state: await loadStore(metered, machine, { usesSavedIndex }) };
+  };
+  return (await load(true).catch(unlessUnreadable)) ?? load(false);
+}
 
 function checkStateUsable({ storageVersion, failedEntries }: StateMachine, folder: DataFolder): void {
   if (failedEntries.divergedAt !== undefined) {

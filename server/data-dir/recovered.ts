@@ -1,6 +1,5 @@
 import type { ClusterId, NodeId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
-import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import type { Store } from "../backend/store.ts";
 import type { Disk, DiskLock } from "../ports/disk.ts";
@@ -9,15 +8,15 @@ import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls, RemoteMember } from "../ports/network.ts";
 import type { Wal } from "../wal/wal.ts";
 import type { FindEarlyPeers, InitialCluster } from "./bootstrap/bootstrap.ts";
-import type { DataFolder, DataFormat } from "./data-folder.ts";
+import type { DataFolder } from "./data-folder.ts";
 import type { LogIdentity } from "./safeguards/identity-marker.ts";
 import type { Divergence, RecoveredLog } from "../ports/log.ts";
 import type { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import type { SameUrls } from "./bootstrap/same-urls.ts";
 
-/** Opens the store in a folder. A store reads value files in any case, and writes them only if it is asked to. */
-export type OpenStore = (folder: string, options: { readonly writesValueFiles: boolean }) => Promise<Store>;
+/** Opens the store in a folder. With `migrates`, a store of an older format adds its checksums in the background. */
+export type OpenStore = (folder: string, options?: { readonly migrates: boolean }) => Promise<Store>;
 
 /** The settings and dependencies for starting a member from its data directory. */
 export interface RecoverOptions {
@@ -27,8 +26,6 @@ export interface RecoverOptions {
   readonly openStore: OpenStore;
   /** Called with the bytes of each batch of rows that a restart loads from the store. */
   readonly onLoaded?: (bytes: number) => void;
-  /** Defaults to `auto`. */
-  readonly valueFiles?: ValueFilesMode | undefined;
   /** The state machine's options, without `memberId`, which comes from the data directory or the bootstrap. */
   readonly machine: Omit<StateMachineOptions, "memberId">;
   readonly cluster: InitialCluster;
@@ -62,8 +59,6 @@ export interface RecoveredMember {
   readonly peers: readonly RemoteMember[];
   /** Whether this start bootstrapped the member, rather than resuming it from existing data. */
   readonly isFirstStart: boolean;
-  /** The format in which a restarted member has found its data directory. */
-  readonly format?: DataFormat;
 }
 
 /**
@@ -72,6 +67,8 @@ export interface RecoveredMember {
  */
 export interface Recovered extends RecoveredMember {
   readonly removalMarker: RemovalMarker;
+  /** Whether an earlier process has recorded that the cluster has had a standby. */
+  readonly hasHadStandby: boolean;
   readonly divergence: Divergence & { stop(): Promise<void> };
   readonly lock: DiskLock;
 }

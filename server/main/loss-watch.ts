@@ -1,3 +1,4 @@
+import { dirname } from "node:path";
 import type { DataFolder } from "../data-dir/data-folder.ts";
 import { HeldFolder } from "../host/disk/held-folder.ts";
 import type { Node } from "../node/node.ts";
@@ -32,7 +33,8 @@ export class LossWatch {
 
   constructor(options: LossWatchOptions) {
     this.#options = options;
-    this.#folders = [options.folder.member, options.folder.wal].map((path) => new HeldFolder(path));
+    const { folder, node } = options;
+    this.#folders = [folder.member, folder.wal, dirname(node.replica.storeFolder)].map((path) => new HeldFolder(path));
     this.#wal = new WalWatch(options.folder.wal);
     void this.#poll();
   }

@@ -26,7 +26,6 @@ export function nodeConfig(config: Config): NodeConfig {
     },
     clusterState: config.initialClusterState,
     forcesNewCluster: config.forceNewCluster,
-    valueFiles: config.valueFiles,
     bootstrapDefragBytes: config.bootstrapDefragThresholdMegabytes * MEGABYTE || undefined,
     compatibility: config.compatibility,
     keepsClusterVersion: config.keepsClusterVersion,

@@ -296,8 +296,10 @@ export class Mvcc implements RangeView, RecordCache {
 
   /** Deletes rows from the write buffer and the store, after a compaction has dropped them from the index. */
   deleteRows(rows: readonly KeyVersion[]): void {
+    // After a restart, a saved index may list rows that the interrupted compaction has already deleted.
+    const isStored = this.#jobs[0]?.isResumed === false;
     for (const row of rows) {
-      this.#buffer.deleteRevision(row.main, row.sub, rowKey(row), row.rowBytes);
+      this.#buffer.deleteRevision(row.main, row.sub, rowKey(row), row.rowBytes, isStored);
       this.#sizes.removeRow(row.rowBytes);
     }
   }

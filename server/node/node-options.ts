@@ -1,7 +1,6 @@
 import type { Compatibility } from "../base/compatibility.ts";
 import type { ClusterId } from "../base/ids.ts";
 import type { Random } from "../base/prng.ts";
-import type { ValueFilesMode } from "../base/value-files-mode.ts";
 import type { Leadership } from "../consensus/leadership.ts";
 import type { LogStats } from "../consensus/log-stats.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -39,8 +38,6 @@ export interface NodeConfig {
   readonly clusterState: "new" | "existing";
   /** Whether to create a one-member cluster from the contents of the data directory. */
   readonly forcesNewCluster?: boolean | undefined;
-  /** Defaults to `auto`. */
-  readonly valueFiles?: ValueFilesMode | undefined;
   /** The member defragments at startup if that frees at least this many bytes. Undefined disables this. */
   readonly bootstrapDefragBytes?: number | undefined;
   readonly compatibility: Compatibility;

@@ -1,5 +1,4 @@
 import type { NodeId } from "../base/ids.ts";
-import { DataFormat } from "../data-dir/data-folder.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 import type { StandbyClient } from "../ports/log.ts";
 import type { PeerCalls } from "../ports/network.ts";
@@ -8,7 +7,10 @@ import type { PeerCalls } from "../ports/network.ts";
 const CALL_TIMEOUT_MS = 3000;
 
 /** Creates the callbacks with which the log protects a standby and its cluster. */
-export function standbyClient({ selfId, replica, format, divergence }: Recovered, calls: PeerCalls): StandbyClient {
+export function standbyClient(
+  { selfId, replica, hasHadStandby, divergence }: Recovered,
+  calls: PeerCalls,
+): StandbyClient {
   const member = (id: NodeId) => replica.machine.membership.member(id);
   return {
     divergence,
@@ -19,7 +21,7 @@ export function standbyClient({ selfId, replica, format, divergence }: Recovered
     appliedTerms: () => replica.machine.terms.upTo(replica.machine.consistentIndex),
     needsStandbySupport(id) {
       const { membership } = replica.machine;
-      if (!membership.hasSeenStandby && format !== DataFormat.standby) return false;
+      if (!membership.hasSeenStandby && !hasHadStandby) return false;
       // A new member may also get the entries of a standby that has since been removed.
       const peer = member(id);
       return peer !== undefined && (peer.name === "" || membership.members.some(({ isStandby }) => isStandby));

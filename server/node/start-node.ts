@@ -15,7 +15,7 @@ import type { Recovered } from "../data-dir/recovered.ts";
 export async function startNode(config: NodeConfig, dependencies: NodeDependencies): Promise<Node> {
   const { clock } = dependencies;
   const stats = dependencies.stats ?? new NodeStats({ nowMs: () => clock.monotonicMs() });
-  const { cluster, clusterState, forcesNewCluster, valueFiles } = config;
+  const { cluster, clusterState, forcesNewCluster } = config;
   const machine = { ...machineOptions(config), stats: stats.mvcc };
   stats.catchUp.begin("LoadingStore");
   const recovered = await recover({
@@ -25,7 +25,6 @@ export async function startNode(config: NodeConfig, dependencies: NodeDependenci
     cluster,
     clusterState,
     forcesNewCluster,
-    valueFiles,
     onLoaded: (bytes) => stats.catchUp.add("LoadingStore", bytes),
   }).finally(() => stats.catchUp.end("LoadingStore"));
   try {

@@ -12,7 +12,6 @@ import type { PeerCalls } from "../ports/network.ts";
 import type { NodeConfig, NodeDependencies } from "./node-options.ts";
 import { NodeStats } from "../replica/node-stats.ts";
 import { Pins } from "../base/pins.ts";
-import { openInFormat, raiseFormatForStandby } from "../data-dir/data-format.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 import { SnapshotInstaller } from "../replica/snapshots/snapshot-installer.ts";
 import { SnapshotSource } from "../replica/snapshots/snapshot-source.ts";
@@ -25,6 +24,7 @@ import { WorkQueue } from "../scheduling/work-queue.ts";
 import { Watchers } from "../replica/store/watchers.ts";
 import type { RetentionSpace } from "../consensus/log-retention.ts";
 import { NO_KNOWN_DAMAGE, type KnownDamage } from "../ports/known-damage.ts";
+import { writeStandbyMarker } from "../data-dir/safeguards/standby-marker.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients. */
 export interface StateComponents {
@@ -109,7 +109,7 @@ export function makeStateComponents(
       ...reads,
       disk,
       folder,
-      openStore: (path) => openInFormat(dependencies, path),
+      openStore: dependencies.openStore,
       reclaim: (bytes) => replica.store.reclaim(bytes),
       logIdentity: recovered.logIdentity,
       machine,
@@ -122,17 +122,17 @@ export function makeStateComponents(
   };
 }
 
-/** Returns a function that makes durable what a flush relies on: the log, and the format that its rows need. */
+/** Returns a function that makes durable what a flush relies on: the log, and the record that there has been a standby. */
 function flushPreparation(
-  dependencies: NodeDependencies,
+  { disk, folder }: NodeDependencies,
   { replica }: Recovered,
   log: () => Log,
 ): () => Promise<unknown> | undefined {
-  let isFormatRaised = false;
+  let isStandbyRecorded = false;
   return () => {
     const logSynced = log().syncCommitted();
-    if (isFormatRaised || !replica.machine.membership.hasSeenStandby) return logSynced;
-    isFormatRaised = true;
-    return Promise.all([logSynced, raiseFormatForStandby(dependencies)]);
+    if (isStandbyRecorded || !replica.machine.membership.hasSeenStandby) return logSynced;
+    isStandbyRecorded = true;
+    return Promise.all([logSynced, writeStandbyMarker(disk, folder)]);
   };
 }

@@ -43,9 +43,8 @@ export class BatchWriter {
 
   /** Checks whether a value belongs in a value file. A value that looks like a pointer always does. */
   isLarge(key: Uint8Array, value: Uint8Array): boolean {
-    const { writesValueFiles, limits } = this.#options;
-    if (!writesValueFiles || key[0] !== KEY_PREFIX) return false;
-    return value.length >= limits.minValueBytes || isPointerRow(key, value);
+    if (key[0] !== KEY_PREFIX) return false;
+    return value.length >= this.#options.limits.minValueBytes || isPointerRow(key, value);
   }
 
   /**
@@ -157,7 +156,9 @@ export class BatchWriter {
     for (let from = 0; from < keys.length; from += LOOKUP_ROWS) {
       const slice = keys.slice(from, from + LOOKUP_ROWS);
       // If a row is unreadable, these records count as live until a collection takes their files.
-      const found = await lookUpRows(this.#rows, this.#pointerCache, slice).catch(unlessUnreadable);
+      const found = await lookUpRows(this.#rows, this.#pointerCache, slice, { trustsMisses: true }).catch(
+        unlessUnreadable,
+      );
       for (const pointer of found?.filter(isPointer) ?? [])
         byLocation.set(`${String(pointer.file)} ${String(pointer.offset)}`, pointer);
     }

@@ -1,4 +1,4 @@
-import type { RowStore } from "../backend/store.ts";
+import type { LookupOptions, RowStore } from "../backend/store.ts";
 import { decodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
 import type { PointerCache } from "./pointer-cache.ts";
 
@@ -10,12 +10,13 @@ export async function lookUpRows(
   rows: RowStore,
   cache: PointerCache,
   keys: readonly Uint8Array[],
+  options?: LookupOptions,
 ): Promise<readonly FoundRow[]> {
   const cached = keys.map((key) => cache.get(key));
   const missing = keys.filter((_, index) => !cached[index]);
   if (missing.length === 0) return cached;
   const { version } = cache;
-  const values = await rows.getMany(missing);
+  const values = await rows.getMany(missing, options);
   let next = 0;
   return keys.map((key, index) => {
     if (cached[index]) return cached[index];

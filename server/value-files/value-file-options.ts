@@ -44,8 +44,6 @@ export interface ValueFileOptions {
   /** Returns the free space on the folder's file system. */
   readonly freeBytes: () => Promise<number>;
   readonly limits: ValueFileLimits;
-  /** Whether large records are written to value files. Existing value files are read either way. */
-  readonly writesValueFiles: boolean;
   /**
    * Called when a value cannot be read or a background collection fails. Unless `isUnreadable` accepts the error,
    * the store cannot be used after that. A store without this callback collects garbage only on request.

@@ -115,7 +115,7 @@ class ValueFileStore implements Store {
       yield step;
     }
     // The records can be found only through their rows.
-    if (areRowsIntact && !this.#table.isEmpty) yield* verifyRecords(this.#components, range);
+    if (areRowsIntact) yield* verifyRecords(this.#components, range);
   }
 
   async findLostFiles(): Promise<readonly Damage[]> {

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { expect, test, vi } from "vitest";
 import { KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { layoutOf, VALUE_FILES } from "../integration/promises/data-layout.ts";
+import { layoutOf, CURRENT_LAYOUT } from "../integration/promises/data-layout.ts";
 import { readContents, writeSample } from "../integration/promises/sample-data.ts";
 import { atEnd, forAll } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
@@ -59,7 +59,7 @@ test("it follows, catches up and leads beside two x64 members, and each restores
 
   const [fromArm, fromX64] = [await saveSnapshot(arm), await saveSnapshot(x64)];
   for (const member of cluster.members) await member.stop();
-  expect(layoutOf(arm)).toEqual(VALUE_FILES);
+  expect(layoutOf(arm)).toEqual(CURRENT_LAYOUT);
   expect(await restoredContents(fromArm, repositoryRoot)).toEqual(contents);
   expect(await restoredContents(fromX64, arm64().root)).toEqual(contents);
 });

@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../server/base/assert.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
@@ -22,7 +22,8 @@ type Suffix = keyof typeof VALUE_BY_SUFFIX;
 async function finding(member: ClusterMember): Promise<object> {
   await member.logged(FINDING);
   const { file, reason, key, revision } = JSON.parse(must(member.lineWith(FINDING))) as Record<string, unknown>;
-  return { file, reason, key, revision };
+  // The migration moves the store.
+  return { file: basename(String(file)), reason, key, revision };
 }
 
 /**
@@ -39,7 +40,7 @@ async function saveFinding(root: string, folder: string, suffix: Suffix): Promis
   const intact = readFileSync(file);
   flipBit(member.dataDir, suffix, text);
   const found = await finding(member);
-  expect(found).toMatchObject({ file });
+  expect(found).toMatchObject({ file: basename(file) });
   await waitUntil("the finding is saved", () => findText(member.dataDir, "verification.json", file));
   await member.kill();
   writeFileSync(file, intact);

@@ -1,5 +1,6 @@
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, describe, expect, test } from "vitest";
 import { must } from "../../server/base/assert.ts";
@@ -7,9 +8,9 @@ import { Membership } from "../../server/proto/gen/kvorum_membership_pb.js";
 import { Cluster as ClusterService, KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
-import { INLINE, layoutOf, VALUE_FILES, WITH_STANDBY } from "../integration/promises/data-layout.ts";
+import { CURRENT_LAYOUT, layoutOf } from "../integration/promises/data-layout.ts";
 import { startBuiltMember } from "../integration/promises/members.ts";
-import { LAST_FORMAT_1_RELEASE, RELEASES } from "../integration/promises/releases.ts";
+import { LAST_RELEASE, RELEASES } from "../integration/promises/releases.ts";
 import { readContents, writeSample } from "../integration/promises/sample-data.ts";
 import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { agreedLeader } from "../support/members/leadership.ts";
@@ -25,72 +26,69 @@ const BUILD_TIMEOUT_MS = 30 * 60_000;
 /** The log is so short that a member that has missed a sample needs a snapshot. */
 const FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=10", "--bcrypt-cost=4"];
 
-const released = (): string => releaseFolder(LAST_FORMAT_1_RELEASE);
+const MIGRATED = "migrated the store";
+
+const etcdutl = (...args: string[]) => execFileSync(join(repositoryRoot, "dist/bin/etcdutl"), args, { stdio: "pipe" });
 
 describe.each(RELEASES)("a data directory of release $name", (release) => {
   beforeAll(() => ensureReleaseBuilt(release), BUILD_TIMEOUT_MS);
 
-  test("keeps format 1 until value files are enabled, and keeps its contents when its values move", async () => {
-    const folder = tempFolder();
-    const format1Flags = release.hasValueFiles ? ["--value-files=off"] : [];
-    const old = await startBuiltMember(releaseFolder(release), folder, ...FLAGS, ...format1Flags);
-    await writeSample(old.client, "old");
-    await old.stop();
-    const upgraded = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
-    await writeSample(upgraded.client, "upgraded");
-    await upgraded.client.call(Maintenance.method.defragment, {});
-    const contents = await readContents(upgraded.client);
-    await upgraded.stop();
-    expect(layoutOf(upgraded)).toEqual(INLINE);
+  const formats = [1, ...(release.hasValueFiles ? [2] : []), ...(release.hasStandby ? [3] : [])];
+  test.each(formats)(
+    "opens whole in format %i, with an equal HashKV before and after its migration",
+    async (format) => {
+      const folder = tempFolder();
+      const format1Flags = format === 1 && release.hasValueFiles ? ["--value-files=off"] : [];
+      const old = await startBuiltMember(releaseFolder(release), folder, ...FLAGS, ...format1Flags);
+      await writeSample(old.client, "old");
+      if (format === 3) {
+        const { member } = await old.client.call(Membership.method.addStandby, { peerUrls: ["http://127.0.0.1:1"] });
+        await old.client.call(ClusterService.method.memberRemove, { ID: member.ID });
+      }
+      const [contents, { hash }] = [await readContents(old.client), await old.client.hashKv(0n)];
+      await old.stop();
+      etcdutl("defrag", `--data-dir=${old.dataDir}`);
+      expect(etcdutl("hashkv", old.dataDir).toString()).toContain(String(hash));
+      expect(layoutOf(old)).toEqual({ format: `${format}\n`, hasValueFiles: format > 1 });
 
-    const enabled = await startBuiltMember(repositoryRoot, folder, ...FLAGS, "--value-files=on");
-    expect(await readContents(enabled.client)).toEqual(contents);
-    await enabled.client.call(Maintenance.method.defragment, {});
-    expect(await readContents(enabled.client)).toEqual(contents);
-    await enabled.kill();
-    expect(layoutOf(enabled)).toEqual(VALUE_FILES);
-    const restarted = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
-    expect(await readContents(restarted.client)).toEqual(contents);
-  });
-
-  test("gets format 3 with a standby, and keeps its contents", async () => {
-    const folder = tempFolder();
-    const old = await startBuiltMember(releaseFolder(release), folder, ...FLAGS);
-    await writeSample(old.client, "old");
-    await old.stop();
-    const upgraded = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
-    const { member } = await upgraded.client.call(Membership.method.addStandby, { peerUrls: ["http://127.0.0.1:1"] });
-    await upgraded.client.call(ClusterService.method.memberRemove, { ID: member.ID });
-    const contents = await readContents(upgraded.client);
-    await upgraded.stop();
-    const restarted = await startBuiltMember(repositoryRoot, folder, ...FLAGS, "--value-files=on");
-    await restarted.client.call(Maintenance.method.defragment, {});
-    expect(await readContents(restarted.client)).toEqual(contents);
-    expect(layoutOf(restarted)).toEqual(WITH_STANDBY);
-  });
+      const upgraded = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
+      expect(await upgraded.client.hashKv(0n)).toMatchObject({ hash });
+      await upgraded.logged(MIGRATED);
+      await upgraded.client.call(Maintenance.method.defragment, {});
+      expect(await readContents(upgraded.client)).toEqual(contents);
+      await upgraded.kill();
+      expect(layoutOf(upgraded)).toEqual(CURRENT_LAYOUT);
+      expect(existsSync(join(old.dataDir, "member/had-standby"))).toBe(format === 3);
+      const restarted = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
+      expect(await readContents(restarted.client)).toEqual(contents);
+      expect(await restarted.client.hashKv(0n)).toMatchObject({ hash });
+    },
+  );
 });
 
-describe(`release ${LAST_FORMAT_1_RELEASE.name}`, () => {
-  beforeAll(() => ensureReleaseBuilt(LAST_FORMAT_1_RELEASE), BUILD_TIMEOUT_MS);
+describe(`release ${LAST_RELEASE.name}`, () => {
+  const released = releaseFolder(LAST_RELEASE);
+  beforeAll(() => ensureReleaseBuilt(LAST_RELEASE), BUILD_TIMEOUT_MS);
 
-  test("refuses format 2 with a clear message, and leaves the data intact", async () => {
+  test("refuses the current format with a clear message, and leaves the data intact", async () => {
     const folder = tempFolder();
     const member = await startBuiltMember(repositoryRoot, folder, ...FLAGS);
     await writeSample(member.client, "new");
     const contents = await readContents(member.client);
     await member.stop();
-    await expect(startBuiltMember(released(), folder)).rejects.toThrow(
-      "has format 2, written by a newer release; this release supports format 1: start the newer release again",
-    );
+    await expect(startBuiltMember(released, folder)).rejects.toThrow("has format 4, written by a newer release");
     expect(await readContents((await startBuiltMember(repositoryRoot, folder, ...FLAGS)).client)).toEqual(contents);
   });
 
-  test("shares a cluster with members of both formats, and each of the three sends snapshots to the others", async () => {
-    const cluster = await Cluster.create({ binary: etcdOf(released()), size: 1, flags: FLAGS });
+  test("shares a cluster with a migrated and a new member, and each of the three sends snapshots to the others", async () => {
+    const cluster = await Cluster.create({ binary: etcdOf(released), size: 2, flags: FLAGS });
     atEnd(() => cluster.destroy());
     await cluster.start();
-    await addMember(cluster, "--value-files=off");
-    await addMember(cluster, "--value-files=on");
+    await writeSample(cluster.member(0).client, "old");
+    await cluster.member(1).stop();
+    cluster.member(1).useProgram(etcdOf(repositoryRoot).command[0]);
+    await cluster.start();
+    await addMember(cluster);
     for (const sender of cluster.members) {
       for (const receiver of cluster.members.filter((member) => member !== sender)) {
         await sendSnapshot(cluster, sender, receiver);
@@ -98,7 +96,7 @@ describe(`release ${LAST_FORMAT_1_RELEASE.name}`, () => {
         expect(others).toEqual([first, first]);
       }
     }
-    expect(cluster.members.map(layoutOf)).toEqual([INLINE, INLINE, VALUE_FILES]);
+    expect(cluster.members.map((member) => layoutOf(member).format)).toEqual(["2\n", "4\n", "4\n"]);
   }, 300_000);
 });
 
@@ -220,7 +218,7 @@ async function expectSitesResume(
   const [contents] = await readAll();
   await Promise.all(members.map((member) => member[stopMethod]()));
   for (const member of members) {
-    expect(layoutOf(member).format).toBe(WITH_STANDBY.format);
+    expect(layoutOf(member).format).toBe("3\n");
     member.useProgram(etcdOf(repositoryRoot).command[0]);
   }
   await cluster.start();
@@ -251,14 +249,16 @@ function retainedSegments({ dataDir }: ClusterMember): readonly string[] {
 
 /** A member that installs a snapshot gets a new one of these folders. */
 function storeFolders({ dataDir }: ClusterMember): readonly string[] {
-  return readdirSync(join(dataDir, "member")).filter((name) => name.startsWith("store-"));
+  return filesEndingWith(join(dataDir, "member"), "kvorum.json")
+    .map((file) => basename(dirname(file)))
+    .filter((name) => /^store-[0-9a-f]{16}$/.test(name));
 }
 
-function etcdOf(root: string, ...flags: readonly string[]) {
-  return { name: "kvorum", command: [join(root, "dist/bin/etcd"), ...flags] };
+function etcdOf(root: string) {
+  return { name: "kvorum", command: [join(root, "dist/bin/etcd")] };
 }
 
-async function addMember(cluster: Cluster, flag: string): Promise<void> {
+async function addMember(cluster: Cluster): Promise<void> {
   const others = [...cluster.members];
   const announce = async (peerUrl: string): Promise<readonly ClusterMember[]> => {
     // A cluster refuses a new member until the others have been connected for a while.
@@ -266,7 +266,7 @@ async function addMember(cluster: Cluster, flag: string): Promise<void> {
     await waitUntil("the cluster accepts a member", add, { timeoutMs: 60_000 });
     return others;
   };
-  await cluster.add(announce, { binary: etcdOf(repositoryRoot, flag) });
+  await cluster.add(announce, { binary: etcdOf(repositoryRoot) });
   await cluster.start();
 }
 

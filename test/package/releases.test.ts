@@ -15,7 +15,7 @@ import { ManualOperator } from "../support/operator/manual-operator.ts";
 import { atEnd } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
-import { layoutOf, VALUE_FILES } from "../integration/promises/data-layout.ts";
+import { layoutOf } from "../integration/promises/data-layout.ts";
 import { listInterfaces } from "../integration/promises/interfaces.ts";
 import { CLUSTER_UID, bootstrapPod, killAtEnd, podCluster, startBuiltMember } from "../integration/promises/members.ts";
 import { runUnderPolicy } from "../integration/promises/policy-sample.ts";
@@ -93,7 +93,8 @@ function defineDataCompatibilityTests(release: Release): void {
     const flags = hasWalFolder ? [`--wal-dir=${join(folder, "wal")}`] : [];
     const [member, written] = await startMemberWithSample(released, folder, ...flags);
     await member[stopMethod]();
-    if (release.hasValueFiles && stopMethod === "stop") expect(layoutOf(member)).toEqual(VALUE_FILES);
+    if (release.hasValueFiles && stopMethod === "stop")
+      expect(layoutOf(member)).toEqual({ format: "2\n", hasValueFiles: true });
     await expectOpens(folder, written, ...flags);
   });
 

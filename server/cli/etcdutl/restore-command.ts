@@ -1,12 +1,11 @@
 import type { Command } from "commander";
-import { VALUE_FILES_MODES } from "../../base/value-files-mode.ts";
 import { parseInitialCluster } from "../../config/cluster/initial-cluster.ts";
 import type { Parsed } from "../../config/parsed.ts";
 import { parseServerUrls } from "../../config/values/server-url.ts";
 import { verifyBootstrap } from "../../config/cluster/verify-bootstrap.ts";
 import { resolveAddress } from "../../host/resolve-address.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
-import { openDiskStore, type DiskStoreOptions } from "../../host/store/open-store.ts";
+import { openDiskStore } from "../../host/store/open-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import type { Store } from "../../backend/store.ts";
@@ -25,6 +24,7 @@ import { lockWaitMs } from "./lock-wait.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 import { toolLog, toolLogger } from "../io/tool-log.ts";
 import { salvageDataDir } from "./salvage-data-dir.ts";
+import { findCopiedStores, restoreStoreCopy } from "./restore-store-copy.ts";
 
 interface RestoreFlags {
   readonly dataDir: string;
@@ -33,7 +33,6 @@ interface RestoreFlags {
   readonly initialCluster: string;
   readonly initialClusterToken: string;
   readonly initialAdvertisePeerUrls: string;
-  readonly valueFiles: string;
   readonly skipHashCheck?: boolean;
   readonly salvage?: boolean;
   readonly keepIdentity?: boolean;
@@ -76,11 +75,6 @@ export function addRestoreCommand(snapshot: Command): void {
       "0",
     )
     .option("--mark-compacted", "with --bump-revision, mark the history up to the new revision as compacted")
-    .option(
-      "--value-files <auto|on|off>",
-      'whether to keep large values in value files; "off" writes format 1, which older releases can open',
-      "auto",
-    )
     .option("--initial-memory-map-size <bytes>", "accepted for compatibility with etcd; has no effect", "10737418240")
     .addHelpText(
       "after",
@@ -121,11 +115,6 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   if (flags.salvage !== true && bumpRevision > 0 !== (flags.markCompacted ?? false)) {
     throw new CommandError("--mark-compacted required if --revision-bump > 0", ExitCode.badArguments);
   }
-  const valueFiles = VALUE_FILES_MODES.find((mode) => mode === flags.valueFiles);
-  if (!valueFiles) {
-    const message = `--value-files must be one of ${VALUE_FILES_MODES.join(", ")}, not ${JSON.stringify(flags.valueFiles)}`;
-    throw new CommandError(message, ExitCode.badArguments);
-  }
   const keepsIdentity = flags.keepIdentity ?? false;
   if (keepsIdentity && flags.salvage !== true)
     throw new CommandError("--keep-identity needs --salvage", ExitCode.badArguments);
@@ -137,8 +126,9 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   const logFields = { path: file, "wal-dir": folder.wal, "data-dir": dataDir, "cluster-token": cluster.token };
   toolLog("info", "restoring snapshot", logFields);
   const storage = { disk: nodeDisk, random: cryptoRandom, openStore: openLoggedStore, folder, hasSeparateWalFolder };
-  const target = { ...storage, cluster, bumpRevision, valueFiles, keepsVersion: true };
+  const target = { ...storage, cluster, bumpRevision, keepsVersion: true };
   const acceptsProblems = flags.skipHashCheck ?? false;
+  const copiedStore = (await findCopiedStores(file)).at(-1);
   let problem: string | undefined;
   if (flags.salvage === true) {
     if (!(await isFolder(file)))
@@ -148,6 +138,10 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
       { ...target, bumpRevision: bumpRevision || SALVAGE_BUMP },
       { keepsIdentity, acceptsProblems },
     );
+  } else if (copiedStore !== undefined) {
+    // As in etcd, a copied database has no hash, and lacks the writes that were only in the WAL.
+    if (!acceptsProblems) throw new CommandError("snapshot missing hash but --skip-hash-check=false");
+    await restoreStoreCopy(file, copiedStore, target);
   } else if (await isFolder(file)) {
     const advice = 'save a snapshot of it instead ("etcdctl snapshot save FILE")';
     problem = await withStoppedMember(file, { waitMs, advice }, (member) =>
@@ -165,9 +159,9 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   toolLog("info", "restored snapshot", logFields);
 }
 
-async function openLoggedStore(folder: string, options: DiskStoreOptions): Promise<Store> {
+async function openLoggedStore(folder: string): Promise<Store> {
   const log = progressLog(toolLogger, "importing snapshot");
-  return meteredStore(await openDiskStore(folder, options), (_, bytes) => log(bytes));
+  return meteredStore(await openDiskStore(folder), (_, bytes) => log(bytes));
 }
 
 /** Logs the members of the new cluster, as etcd does. */

@@ -1,14 +1,12 @@
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import type { RowStore } from "../../backend/store.ts";
 import { lockDataDir } from "../../data-dir/data-dir-lock.ts";
 import {
-  DataFormat,
   dataFolder,
   lockPath,
   newestStoreFolder,
   NewerFormatError,
   readFormat,
-  restoringFolder,
   type DataFolder,
 } from "../../data-dir/data-folder.ts";
 import type { RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
@@ -27,6 +25,9 @@ import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
 import { readSurvivingRecords } from "../../value-files/read-surviving-records.ts";
 import { CommandError } from "../command-error.ts";
 import { toolLog } from "../io/tool-log.ts";
+import { stripChecksums } from "../../checksums/strip-checksums.ts";
+import { CHECKSUMS_FILE } from "../../host/store/open-rows.ts";
+import { withScratchFolder } from "./scratch-folder.ts";
 
 const NO_LOCK: DiskLock = { release: async () => undefined };
 
@@ -46,35 +47,19 @@ type SalvageChoices = Pick<SalvageOptions, "keepsIdentity" | "acceptsProblems">;
  */
 export async function salvageDataDir(
   dataDir: string,
-  requested: RestoreTarget,
+  target: RestoreTarget,
   choices: SalvageChoices,
 ): Promise<string | undefined> {
   const folder = dataFolder(dataDir, undefined);
-  const format = await readFormat(nodeDisk, folder).catch((error: unknown) => {
-    // The rows themselves show whether they point to value files, so only a newer format matters.
+  await readFormat(nodeDisk, folder).catch((error: unknown) => {
+    // The store itself shows whether its rows have checksums, so only a newer format matters.
     if (error instanceof NewerFormatError || error instanceof DiskError) throw error;
   });
-  // An emergency must not change the format, which would rule out a rollback.
-  const isInline = requested.valueFiles === "auto" && format === DataFormat.inline;
-  const target: RestoreTarget = isInline ? { ...requested, valueFiles: "off" } : requested;
   const storeFolder = await newestStoreFolder(nodeDisk, folder);
   if (storeFolder === undefined) throw new SalvageError(`data directory ${dataDir} contains no store of Kvorum`);
-  // The name makes a later restore treat the folder as a leftover, and not as data.
-  const scratch = `${restoringFolder(target.folder.root)}.salvage`;
-  let created = scratch;
-  while (!(await nodeDisk.exists(dirname(created)))) created = dirname(created);
-  let report: SalvageReport;
-  try {
-    await nodeDisk.remove(scratch);
-    await nodeDisk.makeFolder(scratch);
-    report = await salvageStore({ folder, storeFolder, ...choices }, scratch, target);
-  } catch (error) {
-    await nodeDisk.remove(created);
-    throw error;
-  }
-  await nodeDisk.remove(scratch);
-  // The restore has synced only the folders that it created itself.
-  for (let path = scratch; path !== dirname(created); path = dirname(path)) await nodeDisk.syncFolder(dirname(path));
+  const report = await withScratchFolder(target.folder.root, (scratch) =>
+    salvageStore({ folder, storeFolder, ...choices }, scratch, target),
+  );
   for (const { file, reason } of report.corrected) toolLog("warn", "corrected a flipped bit", { file, reason });
   for (const dropped of report.dropped) process.stdout.write(`${droppedLine(dropped)}\n`);
   toolLog("info", "salvaged the data directory", { path: dataDir, dropped: report.dropped.length });
@@ -87,10 +72,12 @@ async function salvageStore(
   target: RestoreTarget,
 ): Promise<SalvageReport> {
   const { storeFolder } = options;
+  const isComplete = await nodeDisk.exists(join(storeFolder, CHECKSUMS_FILE));
   const lock = await lockSource(options.folder, scratch);
   const reader = new NodeRangeReader({ usesThread: false });
   const source: SalvageSource = {
-    copyRows: (into) => copyReadableRows(storeFolder, into),
+    copyRows: async (copy) =>
+      stripChecksums({ ...(await copyReadableRows(storeFolder, copy)), copy, folder: storeFolder, isComplete }),
     readRecords: (rows) => readSurvivingRecords(reader, storeFolder, rows),
   };
   const stores: RowStore[] = [];

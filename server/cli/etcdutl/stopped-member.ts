@@ -3,14 +3,7 @@ import type { Store } from "../../backend/store.ts";
 import { openDiskStore } from "../../host/store/open-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import {
-  DataFormat,
-  dataFolder,
-  lockPath,
-  newestStoreFolder,
-  readFormat,
-  type DataFolder,
-} from "../../data-dir/data-folder.ts";
+import { dataFolder, lockPath, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
 import { lockDataDir } from "../../data-dir/data-dir-lock.ts";
 import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etcd-guard.ts";
 import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
@@ -49,13 +42,13 @@ export async function withStoppedMember<T>(
   try {
     // Check only the format version, and not whether etcd has also written to this directory. The store is still usable
     // in that case, and restoring from it is the remedy.
-    const writesValueFiles = (await readFormat(nodeDisk, folder)) >= DataFormat.valueFiles;
+    await readFormat(nodeDisk, folder);
     const path = await newestStoreFolder(nodeDisk, folder);
     if (path === undefined)
       throw new CommandError(
         `data directory ${dataDir} contains no store, because no member has run on it: check the path`,
       );
-    const store = await openDiskStore(path, { writesValueFiles });
+    const store = await openDiskStore(path);
     try {
       // This also covers a command that is interrupted.
       await returnFiles(folder);

@@ -1,6 +1,5 @@
 import { COMPATIBILITIES, DEFAULT_COMPATIBILITY } from "../../base/compatibility.ts";
 import { formatMinorVersion } from "../../base/minor-version.ts";
-import { VALUE_FILES_MODES } from "../../base/value-files-mode.ts";
 import type { Option } from "./option.ts";
 
 /** Flags for the member's name, storage, listeners and limits. */
@@ -170,17 +169,6 @@ export const MEMBER_OPTIONS = [
     help:
       "A YAML or JSON file with limits for prefixes and users, and with audit rules. The member reloads it when it " +
       "changes.",
-  },
-  {
-    name: "value-files",
-    kind: "string",
-    default: "auto",
-    choices: VALUE_FILES_MODES,
-    status: "works",
-    help:
-      'Whether the store keeps large values in value files, which is format 2 of the data directory. "auto" uses ' +
-      'them in a new data directory. "on" also enables them in an existing one, which release 99b85943 and earlier ones ' +
-      'then cannot open. "off" gives a new data directory format 1.',
   },
   {
     name: "convert-etcd-data",

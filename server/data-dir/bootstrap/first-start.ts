@@ -1,12 +1,20 @@
 import { runToCompletion } from "../../base/slices.ts";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { StateMachine } from "../../apply/state-machine.ts";
 import type { Store } from "../../backend/store.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { removeWal, Wal, walExists } from "../../wal/wal.ts";
 import { bootstrapExisting, bootstrapNew, type BootstrapState } from "./bootstrap.ts";
-import { removeLeftovers, storeFolder, syncDirectoryEntries, type DataFolder } from "../data-folder.ts";
-import { chooseFormat, openInFormat } from "../data-format.ts";
+import {
+  allStoreFolders,
+  DATA_FORMAT,
+  readFormat,
+  writeFormat,
+  removeLeftovers,
+  storeFolder,
+  syncDirectoryEntries,
+  type DataFolder,
+} from "../data-folder.ts";
 import { EMPTY_ORIGIN, type DataOrigin } from "../safeguards/data-origin.ts";
 import { makeDurableFolder } from "../durable-folder.ts";
 import {
@@ -41,7 +49,7 @@ export async function firstStart(options: RecoverOptions): Promise<RecoveredMemb
       ? await bootstrapNew(cluster, calls, findEarlyPeers)
       : await bootstrapExisting(cluster, { ...options, compatibility: options.machine.compatibility });
   await discardStores(disk, folder);
-  await chooseFormat(options);
+  if ((await readFormat(disk, folder)) !== DATA_FORMAT) await writeFormat(disk, folder);
   const origin = clusterState === "new" ? EMPTY_ORIGIN : undefined;
   const { wal, logIdentity } =
     (await reuseEmptyWal(options, identity, origin)) ?? (await makeWal(options, identity, origin));
@@ -78,11 +86,11 @@ export async function makeStore(
   const { disk, folder } = options;
   const temporaryPath = join(folder.snapshots, "store-first");
   await disk.remove(temporaryPath);
-  await (await openInFormat(options, temporaryPath)).close();
+  await (await options.openStore(temporaryPath)).close();
   await writeStoreIdentity(disk, temporaryPath, { ...logIdentity, bornAt: 0, walFolder: folder.wal });
   await disk.rename(temporaryPath, path);
-  await disk.syncFolder(folder.member);
-  return openInFormat(options, path);
+  await disk.syncFolder(folder.stores);
+  return options.openStore(path);
 }
 
 /**
@@ -90,13 +98,12 @@ export async function makeStore(
  * valid name.
  */
 async function discardStores(disk: Disk, folder: DataFolder): Promise<void> {
-  for (const name of await disk.list(folder.member)) {
-    if (!name.startsWith("store-")) continue;
-    const discardPath = join(folder.snapshots, name);
+  for (const path of await allStoreFolders(disk, folder)) {
+    const discardPath = join(folder.snapshots, basename(path));
     await disk.remove(discardPath);
-    await disk.rename(join(folder.member, name), discardPath);
+    await disk.rename(path, discardPath);
+    await disk.syncFolder(dirname(path));
   }
-  await disk.syncFolder(folder.member);
   await removeLeftovers(disk, folder, "");
 }
 

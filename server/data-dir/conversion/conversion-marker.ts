@@ -1,23 +1,24 @@
 import type { Index } from "../../base/ids.ts";
 import type { Disk } from "../../ports/disk.ts";
-import { DataFolderError, NewerFormatError, type DataFolder, type DataFormat } from "../data-folder.ts";
+import { DataFolderError, NewerFormatError, type DataFolder } from "../data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 import { conversionMarkerPath, hasConversionMarker } from "../safeguards/etcd-guard.ts";
 
-const FORMAT_VERSION = 1;
+const FORMAT_VERSION = 2;
 const NOTE =
   "This file keeps etcd out until a conversion has finished. Do not remove it. " +
   'Start Kvorum, or run "etcdutl convert-to-etcd".';
 
 /** The content of the marker file. It holds all that is needed to finish a conversion from its staged files. */
-export type Conversion = {
+export interface Conversion {
+  readonly to: "kvorum" | "etcd";
   /** The compatibility mode of the data, such as "3.6". */
   readonly release: string;
   /** The last entry that the staged data includes. */
   readonly index: Index;
   /** The name that the staged WAL segment gets. */
   readonly segment: string;
-} & ({ readonly to: "kvorum"; readonly dataFormat: DataFormat } | { readonly to: "etcd" });
+}
 
 /** Writes the marker file. The staged files must be durable. */
 export function writeConversionMarker(disk: Disk, folder: DataFolder, conversion: Conversion): Promise<void> {
@@ -36,9 +37,9 @@ export async function readConversionMarker(disk: Disk, folder: DataFolder): Prom
       `${path} has format ${String(format)}, written by a newer release: finish the conversion with that release`,
     );
   }
-  const hasTarget = to === "etcd" || (to === "kvorum" && typeof fields["dataFormat"] === "number");
+  const hasTarget = to === "etcd" || to === "kvorum";
   if (hasTarget && typeof release === "string" && typeof index === "number" && typeof segment === "string")
-    return fields as Conversion;
+    return { to, release, index, segment };
   throw new DataFolderError(
     `${path} should describe an unfinished conversion, but is damaged: restore a copy of the data directory, or ` +
       "remove the member and add it again with empty directories",

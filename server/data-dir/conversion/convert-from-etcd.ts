@@ -3,10 +3,8 @@ import type { Compatibility } from "../../base/compatibility.ts";
 import { hexId } from "../../base/ids.ts";
 import { formatMinorVersion } from "../../base/minor-version.ts";
 import type { Random } from "../../base/prng.ts";
-import type { ValueFilesMode } from "../../base/value-files-mode.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { DataFormat } from "../data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../durable-file.ts";
 import type { OpenStore } from "../recovered.ts";
 import { etcdDatabasePath } from "../safeguards/etcd-guard.ts";
@@ -23,13 +21,12 @@ import { importEtcdDatabase, verifyEtcdDatabase, type EtcdImport } from "./impor
 import { checkMode, inspectEtcdData, type EtcdData, type EtcdSource } from "./inspect-etcd-data.ts";
 
 /** The version of the staged store's `source.json`. A store with another version is not resumed. */
-const SOURCE_FORMAT_VERSION = 1;
+const SOURCE_FORMAT_VERSION = 2;
 /** `storeBytes` of any database is at most this many times its size. */
 const MAX_GROWTH = 3;
 
 export interface FromEtcdOptions extends EtcdSource {
   readonly compatibility: Compatibility;
-  readonly valueFiles: ValueFilesMode;
   readonly dataMemoryBytes: number | undefined;
   readonly walSegmentBytes?: number;
   readonly openStore: OpenStore;
@@ -73,8 +70,7 @@ export async function convertFromEtcd(options: FromEtcdOptions): Promise<void> {
 async function stage(options: FromEtcdOptions, data: EtcdData): Promise<Conversion> {
   const { disk, folder, dataMemoryBytes, logger } = options;
   const { identity, database, log, release } = data;
-  const dataFormat = options.valueFiles === "off" ? DataFormat.inline : DataFormat.valueFiles;
-  const { store, isResumed } = await openStagedStore(options, data, dataFormat);
+  const { store, isResumed } = await openStagedStore(options, data);
   try {
     // A start that was killed must not spend its time on the same measurement again.
     if (!isResumed) await checkFreeSpace(options, data);
@@ -101,22 +97,20 @@ async function stage(options: FromEtcdOptions, data: EtcdData): Promise<Conversi
   const logIdentity = newLogIdentity(identity, options.random);
   await writeStoreIdentity(disk, path, { ...logIdentity, bornAt: position.index, walFolder: folder.wal });
   await disk.syncFolder(folder.member);
-  return { to: "kvorum", release: compatibilityFor(release), dataFormat, ...position };
+  return { to: "kvorum", release: compatibilityFor(release), ...position };
 }
 
 /** Opens the store of an interrupted conversion if its source is unchanged and it is intact, or else a new one. */
 async function openStagedStore(
   { disk, folder, openStore, logger }: FromEtcdOptions,
   { database }: EtcdData,
-  dataFormat: DataFormat,
 ): Promise<{ readonly store: Store; readonly isResumed: boolean }> {
   const path = stagedPaths(folder).store;
-  const open = (): Promise<Store> => openStore(path, { writesValueFiles: dataFormat !== DataFormat.inline });
   const { fingerprint, applied } = database;
-  const source = JSON.stringify({ format: SOURCE_FORMAT_VERSION, fingerprint, index: applied.index, dataFormat });
+  const source = JSON.stringify({ format: SOURCE_FORMAT_VERSION, fingerprint, index: applied.index });
   if ((await readSmallFile(disk, stagedPaths(folder).source)) === source) {
     try {
-      return { store: await open(), isResumed: true };
+      return { store: await openStore(path), isResumed: true };
     } catch (error) {
       if (!(error instanceof ExplainedError)) throw error;
       logger.warn("the interrupted conversion cannot be resumed, and starts over", { error: error.message });
@@ -126,7 +120,7 @@ async function openStagedStore(
   await disk.makeFolder(path);
   await disk.syncFolder(folder.member);
   await writeDurableFile(disk, stagedPaths(folder).source, source);
-  return { store: await open(), isResumed: false };
+  return { store: await openStore(path), isResumed: false };
 }
 
 async function checkFreeSpace(options: FromEtcdOptions, data: EtcdData): Promise<void> {

@@ -10,7 +10,6 @@ import { readLogTail, type ShortLog } from "../../wal/log-tail.ts";
 import { SEGMENT_BYTES } from "../../wal/wal.ts";
 import { EMPTY_CONF_STATE } from "../bootstrap/first-start.ts";
 import { checkDataFolder, DataFolderError, type DataFolder } from "../data-folder.ts";
-import { openInFormat } from "../data-format.ts";
 import type { OpenStore } from "../recovered.ts";
 import { applyEntry, MACHINE_OPTIONS } from "../restore/apply-remaining-log.ts";
 import { checkLogPositions, type FoundLog, type FoundStore } from "../safeguards/data-verdict.ts";
@@ -98,7 +97,7 @@ async function stage(
   found: FoundData,
   machine: StateMachine,
 ): Promise<{ readonly log: ShortLog; readonly needs: EtcdNeeds }> {
-  const store = await openInFormat(options, found.store.folder);
+  const store = await options.openStore(found.store.folder);
   try {
     const log = await loadForEtcd(options, found, store, machine);
     const needsOf = (bytes: number): EtcdNeeds =>

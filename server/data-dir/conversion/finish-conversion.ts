@@ -1,17 +1,26 @@
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { Disk } from "../../ports/disk.ts";
 import { DiskError, noSpaceError } from "../../ports/disk-error.ts";
 import { snapFileIndex } from "../../snapshot/snap-file.ts";
-import { DataFolderError, isPrepared, storeFolder, writeFormat, type DataFolder } from "../data-folder.ts";
+import {
+  DataFolderError,
+  isPrepared,
+  storeFolders,
+  syncDirectoryEntries,
+  storeFolder,
+  writeFormat,
+  type DataFolder,
+} from "../data-folder.ts";
 import { ensureEtcdGuard, etcdDatabasePath, hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
 import { readStoreIdentity, writeLogIdentity } from "../safeguards/identity-marker.ts";
 import { readConversionMarker, removeConversionMarker, type Conversion } from "./conversion-marker.ts";
 import { discardUncommitted, stagedPaths } from "./staged-files.ts";
 import { writeKeptCompatibility } from "./kept-compatibility.ts";
+import { moveStore } from "../migrate-data-folder.ts";
 
 /** The files that only Kvorum has in `member`, and the temporary names under which it writes them. */
 const KVORUM_MEMBER_FILE =
-  /^(store-[0-9a-f]{16}|spare|hold|(format|forced|(compatibility|peers|refuted|verification)\.json)(\.new|\.exit)?)$/;
+  /^(store-[0-9a-f]{16}|spare|hold|(format|forced|had-standby|(compatibility|peers|refuted|verification)\.json)(\.new|\.exit)?)$/;
 /** The files of a log: live, retained and broken segments, and prepared ones. */
 const LOG_FILE = /^([0-9a-f]{16}-[0-9a-f]{16}\.wal(\.\w+)?|\d\.tmp)$/;
 const KVORUM_WAL_FILE = /^(spare|kvorum\.json(\.new)?)$/;
@@ -31,7 +40,8 @@ export async function finishInterruptedConversion(disk: Disk, folder: DataFolder
   }
   await checkStagedLog(disk, folder, conversion);
   // The killed process may not have synced its last step.
-  for (const path of [folder.root, folder.member, folder.snapshots, folder.wal]) await disk.syncFolder(path);
+  await syncDirectoryEntries(disk, folder);
+  for (const path of [folder.root, folder.snapshots]) await disk.syncFolder(path);
   await finishConversion(disk, folder, conversion);
 }
 
@@ -53,14 +63,12 @@ export async function finishConversion(disk: Disk, folder: DataFolder, conversio
   await removeConversionMarker(disk, folder);
 }
 
-/** It deletes etcd's database first, so that the other steps have space. */
-async function installStore(
-  disk: Disk,
-  folder: DataFolder,
-  { index, release, dataFormat }: Extract<Conversion, { to: "kvorum" }>,
-): Promise<void> {
-  const store = storeFolder(folder, index);
-  await renameIfPresent(disk, stagedPaths(folder).store, folder.member, store);
+/** It deletes etcd's database first, so that the other steps have space, and the store can take its path. */
+async function installStore(disk: Disk, folder: DataFolder, { index, release }: Conversion): Promise<void> {
+  // A store in `member` is valid too, so it waits there under its final name.
+  const waiting = join(folder.member, basename(storeFolder(folder, index)));
+  await renameIfPresent(disk, stagedPaths(folder).store, folder.member, waiting);
+  const store = (await storeFolders(disk, folder.stores)).at(-1) ?? waiting;
   const identity = await readStoreIdentity(disk, store);
   if (!identity) throw lostStagedData(folder, store);
   if (await hasEtcdDatabase(disk, folder)) await disk.remove(etcdDatabasePath(folder));
@@ -71,11 +79,18 @@ async function installStore(
   );
   await writeLogIdentity(disk, folder.wal, identity);
   await writeKeptCompatibility(disk, folder, release);
-  await writeFormat(disk, folder, dataFormat);
+  await writeFormat(disk, folder);
   if (!(await ensureEtcdGuard(disk, folder))) throw new DiskError("create", etcdDatabasePath(folder), noSpaceError());
+  await moveStore(disk, folder, store).catch((error: unknown) => {
+    // `member/snap` is on another volume. The member's start says so.
+    if (!(error instanceof DiskError && error.code === "EXDEV")) throw error;
+  });
 }
 
-/** Removing the format file commits the way back, because no release of Kvorum then starts on the store. */
+/**
+ * Removing the format file commits the way back, because no release of Kvorum then starts on the store. The
+ * database takes the path of the folder that holds the store, so the store is deleted first.
+ */
 async function installDatabase(disk: Disk, folder: DataFolder, { index }: Conversion): Promise<void> {
   const { database } = stagedPaths(folder);
   const isStaged = await disk.exists(database);

@@ -3,7 +3,6 @@ import { bucketKey, bucketRange, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../back
 import { forEachRow } from "../../backend/read-ahead.ts";
 import { encodeRevision } from "../../backend/revision.ts";
 import type { Store, StoreOperation } from "../../backend/store.ts";
-import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import { hexId, type Revision } from "../../base/ids.ts";
 import { IndexPageWriter } from "../../mvcc/index-page.ts";
@@ -54,12 +53,10 @@ export interface PromotedData {
  * member's and `seenRevision`. A failure leaves everything as it was.
  */
 export async function promoteMember(source: PromotionSource, target: RestoreTarget): Promise<PromotedData> {
-  const { disk } = target;
   const from = await findStore(source, target);
-  const hasValueFiles = (await disk.list(from)).some((name) => name.endsWith(VALUE_FILE_SUFFIX));
   let revision = 0;
   let lackedRevisions = 0;
-  await createDataDirectory(hasValueFiles ? { ...target, valueFiles: "on" } : target, async (_, path, identity) => {
+  await createDataDirectory(target, async (_, path, identity) => {
     const store = await source.cloneStore(from, path);
     try {
       source.onStep("store-cloned");

@@ -2,7 +2,6 @@ import { basename, dirname, join, resolve } from "node:path";
 import { messageOf } from "../../base/message-of.ts";
 import { equalBytes } from "../../base/bytes.ts";
 import type { Random } from "../../base/prng.ts";
-import type { ValueFilesMode } from "../../base/value-files-mode.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { StateMachine } from "../../apply/state-machine.ts";
 import { decodeRevision } from "../../backend/revision.ts";
@@ -21,8 +20,14 @@ import { Wal } from "../../wal/wal.ts";
 import { newClusterIdentity, type BootstrapState, type InitialCluster } from "../bootstrap/bootstrap.ts";
 import { dataRelease } from "../conversion/data-release.ts";
 import { writeKeptCompatibility } from "../conversion/kept-compatibility.ts";
-import { prepareDataFolder, restoringFolder, storeFolder, type DataFolder } from "../data-folder.ts";
-import { chooseFormat, openInFormat } from "../data-format.ts";
+import {
+  dataFolderAt,
+  newestStoreFolder,
+  prepareDataFolder,
+  restoringFolder,
+  storeFolder,
+  type DataFolder,
+} from "../data-folder.ts";
 import type { OpenStore } from "../recovered.ts";
 import { isMembershipBucket, OriginHasher, type DataOrigin } from "../safeguards/data-origin.ts";
 import { importDatabase } from "../store/import-database.ts";
@@ -58,8 +63,6 @@ const SMALL_FILE_BYTES = 4 * 1024 * 1024;
 export interface RestoreTarget {
   readonly disk: Disk;
   readonly openStore: OpenStore;
-  /** The restored data directory has value files unless this is `off`. */
-  readonly valueFiles?: ValueFilesMode;
   readonly folder: DataFolder;
   readonly hasSeparateWalFolder: boolean;
   readonly cluster: InitialCluster;
@@ -164,8 +167,8 @@ export async function checkRestoreTarget(disk: Disk, folder: DataFolder, hasSepa
 
 /** A separate WAL gets its final name before the member folder does. No member can have run on it in between. */
 async function isWalOfUnfinishedRestore(disk: Disk, folder: DataFolder): Promise<boolean> {
-  const store = storeFolder({ ...folder, member: restoringFolder(folder.root) }, 0);
-  const ofStore = await readStoreIdentity(disk, store).catch(() => undefined);
+  const store = await newestStoreFolder(disk, dataFolderAt(folder.root, restoringFolder(folder.root), undefined));
+  const ofStore = store === undefined ? undefined : await readStoreIdentity(disk, store).catch(() => undefined);
   const ofLog = ofStore && (await readLogIdentity(disk, folder.wal).catch(() => undefined));
   return ofLog !== undefined && ofLog.logId === ofStore?.logId;
 }
@@ -224,13 +227,12 @@ async function buildDataDirectory(options: RestoreTarget, fillStore: FillStore):
   const lockFolder = `${member}.lock`;
   const lock = await disk.lock(lockFolder);
   const wal = hasSeparateWalFolder ? `${folder.wal}.restoring` : join(member, "wal");
-  const temporaryFolder: DataFolder = { root: folder.root, member, wal, snapshots: join(member, "snap") };
+  const temporaryFolder = dataFolderAt(folder.root, member, wal);
   let isMemberInPlace = false;
   try {
     await removeRestore(options, temporaryFolder);
     await prepareDataFolder(disk, temporaryFolder);
     const staging = { ...options, folder: temporaryFolder };
-    await chooseFormat(staging);
     const identity = options.identity ?? newClusterIdentity(options.cluster);
     const store = storeFolder(temporaryFolder, 0);
     const logIdentity = newLogIdentity(identity, options.random, await fillStore(staging, store, identity));
@@ -241,7 +243,7 @@ async function buildDataDirectory(options: RestoreTarget, fillStore: FillStore):
     });
     await makeWal(disk, wal, identity);
     await writeLogIdentity(disk, wal, logIdentity);
-    await disk.syncFolder(member);
+    for (const path of [temporaryFolder.stores, member]) await disk.syncFolder(path);
     if (hasSeparateWalFolder) {
       await disk.rename(wal, folder.wal);
       await disk.syncFolder(dirname(folder.wal));
@@ -271,7 +273,7 @@ async function makeStore(
   const limits = { quotaBytes: 0, maxLearners: 1, minLeaseTtlSeconds: 1, valueCacheBytes: 0 };
   const machine = new StateMachine({ ...limits, memberId: identity.selfId, persistLeaseCheckpoints: false });
   const loader = new ImportLoader(machine);
-  const store = await openInFormat(options, path);
+  const store = await options.openStore(path);
   try {
     let lastRevision = 0;
     let isNewer = false;

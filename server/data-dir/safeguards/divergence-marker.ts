@@ -4,7 +4,6 @@ import { messageOf } from "../../base/message-of.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { Divergence } from "../../ports/log.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { raiseFormatForStandby } from "../data-format.ts";
 import { writeDurableFile } from "../durable-file.ts";
 import type { RecoverOptions } from "../recovered.ts";
 
@@ -65,8 +64,6 @@ export class DivergenceMarker implements Divergence {
         await disk.remove(markerPath(folder));
         await disk.syncFolder(folder.member);
       } else {
-        // A start looks for the file only in format 3.
-        await raiseFormatForStandby(this.#options);
         const text = JSON.stringify({ format: FORMAT_VERSION, commit: this.#commit });
         await writeDurableFile(disk, markerPath(folder), `${text}\n`);
       }

@@ -5,15 +5,13 @@ import { writeDurableFile } from "../durable-file.ts";
 
 /**
  * Keeps etcd out of a Kvorum data directory. etcd can read Kvorum's WAL but not its store, so it would create an empty
- * database and serve that. It opens `member/snap/db` before it opens the WAL, and exits if that path is a directory. A
- * regular file would stop it too, but backup scripts would copy that file and report success.
+ * database and serve that. It opens `member/snap/db` before it opens the WAL, and exits if that path is a directory.
+ * Kvorum keeps its store in that directory, so a backup script that copies etcd's database gets the data.
  */
 
-const README_TEXT = `This is a Kvorum data dir. Its keys are in member/store-*, which etcd cannot read.
-This directory stops etcd from starting here with an empty store. Do not remove it.
-
-It is not a backup. To back up the data, run "etcdctl snapshot save FILE" against
-a running member. To return to etcd, run Kvorum's "etcdutl convert-to-etcd".
+const README_TEXT = `This directory holds the store of a Kvorum member. It also stops etcd from starting here.
+To restore a copy of it, run Kvorum's "etcdutl snapshot restore COPY --skip-hash-check".
+To return to etcd, run Kvorum's "etcdutl convert-to-etcd".
 `;
 
 interface SnapshotFolder {
@@ -45,7 +43,8 @@ export function hasConversionMarker(disk: Disk, folder: { readonly root: string 
   return isFile(disk, conversionMarkerPath(folder));
 }
 
-async function isFile(disk: Disk, path: string): Promise<boolean> {
+/** Checks whether a path exists, and is not a folder. */
+export async function isFile(disk: Disk, path: string): Promise<boolean> {
   if (!(await disk.exists(path))) return false;
   try {
     await disk.list(path);

@@ -5,19 +5,23 @@ import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../backend/buckets
 import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
 import { runToCompletion, type Slices } from "../../base/slices.ts";
 import { forEachRow } from "../../backend/read-ahead.ts";
-import { isUnreadable } from "../../ports/damage-error.ts";
 import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
+
+export interface LoadOptions {
+  /** A member that is already running spreads the last step over several event-loop iterations. */
+  readonly run?: (work: Slices<RecoveredState>) => RecoveredState | Promise<RecoveredState>;
+  readonly usesSavedIndex?: boolean;
+}
 
 /**
  * Loads a store's rows into a new state machine: first Kvorum's private rows, then etcd's buckets. If the store holds a
  * usable saved copy of the key index, that copy is loaded instead of the records that it covers. Throws an
- * ExplainedError if the index does not fit in memory. A member that is already running passes `run`, which spreads the
- * last step over several event-loop iterations.
+ * ExplainedError if the index does not fit in memory.
  */
 export async function loadStore(
   store: Store,
   machine: StateMachine,
-  run: (work: Slices<RecoveredState>) => RecoveredState | Promise<RecoveredState> = runToCompletion,
+  { run = runToCompletion, usesSavedIndex = true }: LoadOptions = {},
 ): Promise<RecoveredState> {
   const loader = machine.loader();
   const [finishedCompactionRow] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
@@ -27,22 +31,15 @@ export async function loadStore(
     loader.checkMemory(compactedRevision);
   };
   await forEachRow(store, PRIVATE_ROWS, loadRow);
-  const savedIndex = await usableSavedIndex(store);
-  let hasLoadedPage = false;
-  const loadPage = ([, page]: StoreRow): void => {
-    hasLoadedPage = true;
-    loader.loadIndexPage(page);
-    loader.checkMemory(compactedRevision);
-  };
-  // A scan of pages that are known to be damaged fails at once, and the records may be intact.
-  const onPageError = (error: unknown): false => {
-    if (hasLoadedPage || !isUnreadable(error)) throw error;
-    return false;
-  };
-  if (!savedIndex || !(await forEachRow(store, pageRange(savedIndex), loadPage).then(() => true, onPageError))) {
+  const savedIndex = usesSavedIndex ? await usableSavedIndex(store) : undefined;
+  if (!savedIndex) {
     await forEachRow(store, ALL_BUCKETS, loadRow);
     return run(loader.finish());
   }
+  await forEachRow(store, pageRange(savedIndex), ([, page]) => {
+    loader.loadIndexPage(page);
+    loader.checkMemory(compactedRevision);
+  });
   const laterRecords = bucketRange("key", encodeRevision(savedIndex.revision + 1, 0, false));
   await forEachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, loadRow);
   await forEachRow(store, { from: laterRecords.from, to: ALL_BUCKETS.to }, loadRow);

@@ -1,4 +1,4 @@
-import { bucketKey, META, PRIVATE_BUCKET } from "../../backend/buckets.ts";
+import { bucketKey, INDEX_PAGES_FROM, META, PRIVATE_BUCKET } from "../../backend/buckets.ts";
 import type { RowStore, Store, StoreOperation, StoreRange } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -32,22 +32,20 @@ export interface SavedIndexHeader {
 export const MIN_RECORDS_TO_SAVE_INDEX = 200_000;
 
 const HEADER_KEY = ascii("savedIndex");
-/** The first byte of page keys. It sorts after the names of all other private rows. */
-const PAGE_PREFIX = "~".charCodeAt(0);
 
 /** The range of Kvorum's private rows, without the index pages. */
 export const PRIVATE_ROWS: StoreRange = {
   from: bucketKey(PRIVATE_BUCKET, Uint8Array.of()),
-  to: bucketKey(PRIVATE_BUCKET, Uint8Array.of(PAGE_PREFIX)),
+  to: INDEX_PAGES_FROM,
 };
 
 export function pageKey(slot: 0 | 1, page: number): Uint8Array {
-  const key = new Uint8Array(6);
+  const key = new Uint8Array(7);
   // Each format version has its own slots. A release that cannot read the header therefore never overwrites the pages
   // that the header refers to.
-  key.set([PAGE_PREFIX, 2 * (FORMAT_VERSION - 1) + slot]);
-  new DataView(key.buffer).setUint32(2, page);
-  return bucketKey(PRIVATE_BUCKET, key);
+  key.set([...INDEX_PAGES_FROM, 2 * (FORMAT_VERSION - 1) + slot]);
+  new DataView(key.buffer).setUint32(3, page);
+  return key;
 }
 
 export function pageRange({ place, pages }: SavedIndexHeader): StoreRange {

@@ -3,6 +3,8 @@ import { nodeDisk } from "../disk/node-disk.ts";
 import { replaceFile } from "../disk/replace-file.ts";
 import { encodeManifest, readManifest } from "./leveldb-manifest.ts";
 import { LOCK_FOLDER } from "./prepare-files.ts";
+import { LINKS_FOLDER, replacedTables } from "../migration/linked-tables.ts";
+import { rejectDamagedTables } from "./leveldown-damage.ts";
 
 /**
  * Begins to copy a closed store to an empty folder, and returns the names of the files that remain to be copied. The
@@ -11,9 +13,12 @@ import { LOCK_FOLDER } from "./prepare-files.ts";
  */
 export async function beginCopy(from: string, to: string): Promise<readonly string[]> {
   const manifest = await readManifest(from);
+  await rejectDamagedTables(await replacedTables(from, manifest));
   await replaceFile(join(to, basename(manifest.path)), encodeManifest(manifest));
   const tables = new Set(manifest.tables.map(({ path }) => basename(path)));
   return (await nodeDisk.list(from)).filter((name) =>
-    name.endsWith(".ldb") ? tables.has(name) : !/^(LOG|MANIFEST-)/.test(name) && name !== LOCK_FOLDER,
+    name.endsWith(".ldb")
+      ? tables.has(name)
+      : !/^(LOG|MANIFEST-)/.test(name) && ![LOCK_FOLDER, LINKS_FOLDER].includes(name),
   );
 }

@@ -4,13 +4,13 @@ import type { RowStore, StoreOperation } from "../../backend/store.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { readDamagedRows } from "./damaged-rows-file.ts";
+import { readDamagedRows } from "../migration/damaged-rows-file.ts";
 import { LeveldbCursor } from "./leveldb-cursor.ts";
 import { LogInspector } from "./leveldb-log.ts";
 import { manifestPath, readManifest, type Manifest } from "./leveldb-manifest.ts";
 import { liveLogs } from "./leveldown-damage.ts";
 import { PUT, readTableRows } from "./read-table-rows.ts";
-import { RewrittenTables } from "./rewritten-tables.ts";
+import { firstRows } from "../../backend/read-ahead.ts";
 
 /** A batch begins with its sequence number and its number of operations. */
 const BATCH_HEADER_BYTES = 12;
@@ -27,24 +27,22 @@ export async function copyReadableRows(folder: string, into: RowStore): Promise<
   const logs = liveLogs(folder, names, manifest);
   const lost: DamagedRows[] = [];
   const corrected: Damage[] = [];
-  const gone = (await readDamagedRows(folder)).filter(
-    ({ damage }) => !manifest.tables.some(({ path }) => path === damage.file),
-  );
-  const rewritten = await RewrittenTables.read(gone);
   for (const table of manifest.tables.toSorted((a, b) => b.level - a.level || a.number - b.number)) {
-    const contents = await readTableRows(table, (row) => rewritten.correct(row));
+    const contents = await readTableRows(table);
     // An older row may be one that the damaged block has replaced or deleted.
     for (const bounds of contents.lost) await clear(into, bounds);
     await into.write(contents.operations, { sync: false });
     lost.push(...contents.lost);
     corrected.push(...contents.corrected);
   }
-  for (const rows of await rewritten.restoreMissedRows(into)) {
+  for (const rows of await readDamagedRows(folder)) {
+    // LevelDB has copied these rows of an older format to other tables, with valid checksums.
+    if (manifest.tables.some(({ path }) => path === rows.damage.file)) continue;
     await clear(into, rows);
     lost.push(rows);
   }
   for (const log of logs) if (!(await copyLog(log, into))) break;
-  return { lost, corrected: [...corrected, ...rewritten.corrected] };
+  return { lost, corrected };
 }
 
 /** The file CURRENT is not needed if there is only one manifest. */
@@ -75,9 +73,8 @@ async function copyLog(path: string, into: RowStore): Promise<boolean> {
 
 async function clear(store: RowStore, { first, last }: KeyBounds): Promise<void> {
   for (let from: Uint8Array | undefined = first; from;) {
-    const scan = store.scan({ from, to: concatBytes([last, Uint8Array.of(0)]) });
-    const keys: readonly Uint8Array[] = (await scan.next(CLEAR_BYTES)).map(([key]) => key);
-    await scan.close();
+    const rows = await firstRows(store, { from, to: concatBytes([last, Uint8Array.of(0)]) }, CLEAR_BYTES);
+    const keys: readonly Uint8Array[] = rows.map(([key]) => key);
     await store.write(
       keys.map((key) => ({ key, value: undefined })),
       { sync: false },

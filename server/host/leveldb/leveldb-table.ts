@@ -1,4 +1,4 @@
-import type { DamagedRows, KeyBounds } from "../../backend/damaged-rows.ts";
+import { overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
 import { VERIFY_STEP_BYTES } from "../../backend/verification.ts";
 import { compareBytes, concatBytes, equalBytes } from "../../base/bytes.ts";
 import { crc32c } from "../../base/crc32c.ts";
@@ -33,6 +33,8 @@ export interface TableChunk {
 export interface TableReadOptions {
   /** Whether to skip the filter, which only speeds up lookups. */
   readonly skipsFilter?: boolean;
+  /** Limits the reading to the blocks that may hold these keys. */
+  readonly within?: KeyBounds | undefined;
   /** May change a block that does not match its checksum, so that it does. Returns whether it succeeded. */
   readonly repair?: (bytes: Uint8Array, crc: number, damage: Damage) => boolean;
 }
@@ -102,8 +104,10 @@ class TableReader {
       const bound = key.subarray(0, -KEY_SUFFIX_BYTES);
       const last = compareBytes(bound, table.last) < 0 ? bound : table.last;
       const handle = readHandle(new LeveldbCursor(value));
-      run.push({ ...handle, first, last });
+      const block = { ...handle, first, last };
       first = last;
+      if (this.#options.within && !overlaps(block, this.#options.within)) continue;
+      run.push(block);
       if (handle.offset + handle.length - (run[0]?.offset ?? 0) < VERIFY_STEP_BYTES) continue;
       yield await this.#readRun(run);
       run = [];

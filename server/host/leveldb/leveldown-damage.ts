@@ -1,14 +1,15 @@
 import * as fs from "node:fs/promises";
-import type { DamagedRows } from "../../backend/damaged-rows.ts";
+import type { KeyBounds } from "../../backend/damaged-rows.ts";
 import { compareBytes } from "../../base/bytes.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
-import { readDamagedRows, writeDamagedRows } from "./damaged-rows-file.ts";
 import { KEY_SUFFIX_BYTES } from "./leveldb-cursor.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 import { fileNumbers, numberedPath, readManifest, type Manifest, type TableFile } from "./leveldb-manifest.ts";
 import { blockEntries, readTable, type DamagedBlock } from "./leveldb-table.ts";
 import { isDamageError } from "./leveldown-database.ts";
+
+const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
 
 /**
  * Checks the files from which LevelDB recovers, and rejects the damage that LevelDB would not report. It would skip a part
@@ -24,39 +25,22 @@ export async function checkManifestAndLogs(folder: string): Promise<Manifest | u
   return manifest;
 }
 
-/**
- * Checks a store's tables before LevelDB opens them, because LevelDB would serve their wrong bytes. The newest tables are
- * read first, until they add up to `maxTableBytes`.
- *
- * Damage that a running member has recorded is returned instead, unless it has been repaired. Its table is kept, so
- * LevelDB cannot make it worse. That excludes damage to the order of keys, at which LevelDB would abort the process.
- */
-export async function checkTables(
-  folder: string,
-  manifest: Manifest,
-  maxTableBytes: number,
-): Promise<readonly DamagedRows[]> {
-  const recorded = await readDamagedRows(folder);
-  const damaged: DamagedRows[] = [];
-  for (const [file, rows] of Map.groupBy(recorded, ({ damage }) => damage.file)) {
-    const table = manifest.tables.find(({ path }) => path === file);
-    // The table may have been repaired, or have more damage by now.
-    const found = table && (await findDamagedBlocks(table));
-    const disordered = found?.find((block) => !isOrdered(block));
-    if (disordered) throw new DamageError("open", disordered.damage);
-    damaged.push(...(found?.map(({ damage, first, last }) => ({ damage, first, last })) ?? rows));
-  }
-  // The member must start even if the disk is full.
-  if (recorded.length > 0) await writeDamagedRows(folder, damaged).catch(() => undefined);
-  let bytes = 0;
-  for (const table of manifest.tables.toReversed()) {
-    if (bytes >= maxTableBytes) break;
-    const isRecorded = damaged.some(({ damage }) => damage.file === table.path);
-    const [found] = isRecorded ? [] : await findDamagedBlocks(table);
+/** Throws a DamageError for the first damaged block of these tables that `isFatal` accepts. */
+export async function rejectDamagedTables(
+  tables: readonly TableFile[],
+  isFatal: (block: DamagedBlock) => boolean = () => true,
+): Promise<undefined> {
+  for (const table of tables) {
+    const found = (await findDamagedBlocks(table)).find(isFatal);
     if (found) throw new DamageError("open", found.damage);
-    bytes += table.sizeBytes;
   }
-  return damaged;
+  return undefined;
+}
+
+/** Returns the newest tables, until they add up to the bytes that a starting member reads at most. */
+export function newestTables({ tables }: Manifest): readonly TableFile[] {
+  let bytes = 0;
+  return tables.toReversed().filter(({ sizeBytes }) => (bytes += sizeBytes) - sizeBytes < MAX_START_CHECK_BYTES);
 }
 
 /**
@@ -73,6 +57,15 @@ export function liveLogs(folder: string, names: readonly string[], { logNumber }
   return numbers.map((number) => numberedPath(folder, number, ".log"));
 }
 
+/**
+ * Throws a DamageError if a store has no log. LevelDB would open it in the state of its last table, however old that is.
+ * A member accepts that, because its WAL has the later entries.
+ */
+export async function rejectMissingLog(folder: string): Promise<void> {
+  if (liveLogs(folder, await fs.readdir(folder), await readManifest(folder)).length === 0)
+    throw new DamageError("open", { file: folder, reason: "LevelDB's log is missing" });
+}
+
 /** Reads a log block by block. The last step reports damage in the middle of the log, if there is any. */
 export async function* verifyLog(file: string): AsyncGenerator<{ readonly bytes: number; readonly damage?: Damage }> {
   const inspector = new LogInspector();
@@ -87,13 +80,18 @@ export function withRecoveryAdvice(error: unknown, folder: string): unknown {
   return new DamageError(error.operation, { file: folder, reason: messageOf(error.cause) });
 }
 
-async function findDamagedBlocks(table: TableFile): Promise<readonly DamagedBlock[]> {
+/** Returns the damaged blocks of a table. With `within`, it reads only those that may hold such keys. */
+export async function findDamagedBlocks(table: TableFile, within?: KeyBounds): Promise<readonly DamagedBlock[]> {
   const found: DamagedBlock[] = [];
-  for await (const { damaged } of readTable(table)) found.push(...damaged);
+  for await (const { damaged } of readTable(table, { within })) found.push(...damaged);
   return found;
 }
 
-/** Checks whether the keys of a damaged block are still in order. */
+/** Checks whether damage has changed the order of a block's keys. LevelDB then aborts the process, or refuses writes. */
+export function isDisordered(damaged: DamagedBlock): boolean {
+  return !isOrdered(damaged);
+}
+
 function isOrdered({ block, first, last }: DamagedBlock): boolean {
   if (!block) return false;
   let previous: Uint8Array | undefined;

@@ -1,12 +1,11 @@
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import type { LevelDown } from "leveldown";
-import type { DamagedRows } from "../../backend/damaged-rows.ts";
-import type { RowStore, ScanOptions, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
+import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../../backend/verification.ts";
 import { bytesOf } from "../../base/byte-string.ts";
 import { plainBytes } from "../../base/bytes.ts";
-import { unlessUnreadable, type Damage } from "../../ports/damage-error.ts";
+import { DamageError, unlessUnreadable, type Damage } from "../../ports/damage-error.ts";
 import { DiskError, noSpaceError, storeClosedError } from "../../ports/disk-error.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { fileSize } from "../disk/file-stats.ts";
@@ -15,7 +14,6 @@ import { DatabaseHandle, LAST_KEY } from "./database-handle.ts";
 import { savePreviousValues } from "./save-previous-values.ts";
 import { asBuffer } from "./leveldown-bytes.ts";
 import { openDatabase, callLeveldown } from "./leveldown-database.ts";
-import { withRecoveryAdvice } from "./leveldown-damage.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { prepareFiles } from "./prepare-files.ts";
 import { RoutineReopener } from "./routine-reopener.ts";
@@ -23,6 +21,8 @@ import { storeOptions } from "./store-options.ts";
 import { RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 import { LeveldownVerifier } from "./leveldown-verifier.ts";
+import { rejectDamagedTables, withRecoveryAdvice } from "./leveldown-damage.ts";
+import type { RowGuard, TableCheck } from "./row-guard.ts";
 
 /** How many bytes a scan reads ahead in one thread pool call. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
@@ -32,8 +32,6 @@ const SCAN_READ_AHEAD_BYTES = 256 * 1024;
  * MVCC compactions wait for scans long before that point (`replica/store/compactor`).
  */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
-/** A member verifies this many bytes of tables before it starts, and leaves the rest to the background. */
-export const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
 
 /** Options that only a running member needs. Command-line tools omit them. */
 export interface MemberStoreOptions {
@@ -46,21 +44,20 @@ export interface MemberStoreOptions {
   readonly reopenBytes?: number | undefined;
 }
 
-/** Opens or creates the LevelDB store in a folder. Rejects if another process has it open. */
+/**
+ * Opens or creates the LevelDB store in a folder. Rejects if another process has it open. By default, it also rejects if
+ * any table is damaged.
+ */
 export async function openLeveldownStore(
   folder: string,
   memberOptions?: MemberStoreOptions,
-  maxCheckedBytes = memberOptions ? MAX_START_CHECK_BYTES : Infinity,
+  checkTables: TableCheck = (manifest) => rejectDamagedTables(manifest.tables),
 ): Promise<RowStore> {
-  const damaged = await prepareFiles(folder, {
-    maxCheckedBytes,
-    acceptsRecordedDamage: memberOptions !== undefined,
-    logger: memberOptions?.logger,
-  });
+  const guard = await prepareFiles(folder, checkTables, memberOptions?.logger);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);
   });
-  return new LeveldownStore(folder, database, memberOptions, damaged);
+  return new LeveldownStore(folder, database, memberOptions, guard);
 }
 
 /**
@@ -85,6 +82,7 @@ class LeveldownStore implements RowStore {
   readonly #memberOptions: MemberStoreOptions | undefined;
   readonly #scans = new Set<LeveldownScan>();
   readonly #lookups = new Set<Promise<unknown>>();
+  readonly #guard: RowGuard | undefined;
   readonly #verifier: LeveldownVerifier;
   readonly #handle: DatabaseHandle;
   readonly #reopener: RoutineReopener | undefined;
@@ -102,15 +100,16 @@ class LeveldownStore implements RowStore {
     folder: string,
     database: LevelDown,
     memberOptions: MemberStoreOptions | undefined,
-    damaged: readonly DamagedRows[],
+    guard: RowGuard | undefined,
   ) {
+    this.#guard = guard;
     this.#folder = folder;
     this.#memberOptions = memberOptions;
     this.#handle = new DatabaseHandle(folder, database, {
       reservedSpace: memberOptions?.reservedSpace,
       releaseSnapshots: () => this.#releaseSnapshots(),
     });
-    this.#verifier = new LeveldownVerifier(folder, damaged, () =>
+    this.#verifier = new LeveldownVerifier(folder, guard, () =>
       this.#handle.read(async () => {
         if (this.#isClosed) throw storeClosedError("verify", folder);
         return this.#handle.database.getProperty("leveldb.sstables");
@@ -131,7 +130,7 @@ class LeveldownStore implements RowStore {
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
-    const damageError = this.#verifier.lookupError(keys);
+    const damageError = this.#guard?.lookupError(keys);
     if (damageError) this.#reportUnreadable(damageError);
     const values = await this.#handle.read(() => this.#lookUp(keys));
     collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
@@ -219,18 +218,18 @@ class LeveldownStore implements RowStore {
     this.#hasUnsyncedWrites = false;
   }
 
-  scan(range: StoreRange, options?: ScanOptions): StoreScan {
+  scan(range: StoreRange): StoreScan {
     const scan = new LeveldownScan({
       range,
       folder: this.#folder,
       open: ({ from, to }, limit = -1) => {
         if (this.#isClosed) throw storeClosedError("scan", this.#folder);
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
-        const damageError = this.#verifier.scanError(bounds.gte, bounds.lt ?? LAST_KEY);
+        const damageError = this.#guard?.scanError(bounds.gte, bounds.lt ?? LAST_KEY);
         if (damageError) this.#reportUnreadable(damageError);
         return this.#handle.database.iterator({ ...bounds, limit, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
-      nextDamage: (from) => (options?.readsUpToDamage === true ? this.#verifier.nextDamage(from) : undefined),
+      nextDamage: (from) => this.#guard?.nextDamage(from),
       pendingWrite: this.#pendingWrite,
       read: (read) => this.#handle.read(read),
       onClosed: (closed) => this.#scans.delete(closed),
@@ -249,13 +248,28 @@ class LeveldownStore implements RowStore {
   }
 
   async compact(range: StoreRange): Promise<void> {
-    // LevelDB would give the damaged rows valid checksums, or fail all later writes.
-    if (this.#verifier.hasDamage) return;
     const compact = (): Promise<void> => this.#compactNow(range);
     await (this.#reopener?.postponeDuring(compact) ?? compact());
   }
 
+  /** Verifies all files, and reports the first damage. */
+  async #isIntact(): Promise<boolean> {
+    try {
+      for await (const { damage } of this.#verifier.verify(undefined)) {
+        if (this.#isClosed) throw storeClosedError("compact", this.#folder);
+        if (damage[0]) throw new DamageError("compact", damage[0]);
+      }
+      return true;
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      this.#memberOptions?.onUnreadable(error);
+      return false;
+    }
+  }
+
   async #compactNow(range: StoreRange): Promise<void> {
+    // LevelDB may abort the process on a damaged table, and a salvage can correct more in the original.
+    if (!(await this.#isIntact())) return;
     await this.#snapshotsReleased;
     // A compaction writes new files before it deletes old ones. Without the reserve, filling the disk would be fatal.
     // The reserve holds no inodes, and a file system that is short of them reports no free bytes.

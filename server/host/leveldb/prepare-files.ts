@@ -1,6 +1,5 @@
 import { chown, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { DamagedRows } from "../../backend/damaged-rows.ts";
 import { DamageError } from "../../ports/damage-error.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { borrowProcessLock } from "../disk/borrowed-lock.ts";
@@ -8,49 +7,40 @@ import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { replaceFile } from "../disk/replace-file.ts";
 import { encodeManifest, manifestPath, type Manifest } from "./leveldb-manifest.ts";
-import { checkManifestAndLogs, checkTables } from "./leveldown-damage.ts";
+import { checkManifestAndLogs } from "./leveldown-damage.ts";
+import type { RowGuard, TableCheck } from "./row-guard.ts";
 
 /** A larger MANIFEST is rewritten, and a larger LOG is deleted. A running member keeps both files below this size. */
 export const MAX_UNTRIMMED_BYTES = 2 * 1024 * 1024;
 /** The folder through which the rewriting holds the database's lock. */
 export const LOCK_FOLDER = "rewrite-lock";
 
-export interface PrepareOptions {
-  readonly maxCheckedBytes: number;
-  /** Whether the store may open with the damage that a running member has recorded. */
-  readonly acceptsRecordedDamage: boolean;
-  readonly logger: Logger | undefined;
-}
-
 /**
- * Prepares a store's files for LevelDB, and returns their recorded damage. It rejects the damage that LevelDB would not
+ * Prepares a store's files for LevelDB, and returns the result of `checkTables`. It rejects the damage that LevelDB would not
  * report. It also trims the files that have grown with the uptime, because LevelDB keeps every table that a MANIFEST has
  * ever listed in memory while it reads that file.
  */
-export async function prepareFiles(folder: string, options: PrepareOptions): Promise<readonly DamagedRows[]> {
+export async function prepareFiles(
+  folder: string,
+  checkTables: TableCheck,
+  logger: Logger | undefined,
+): Promise<RowGuard | undefined> {
   // These files may have filled the disk, so they go first.
   for (const path of ["LOG.old", "LOG"].map((name) => join(folder, name)))
     if ((await fileSize(path)) > MAX_UNTRIMMED_BYTES) await nodeDisk.remove(path);
   // An interrupted rewriting leaves this folder.
   await nodeDisk.remove(join(folder, LOCK_FOLDER));
   const manifestBytes = await manifestPath(folder).then(fileSize, () => 0);
-  if (manifestBytes <= MAX_UNTRIMMED_BYTES) return (await checkFiles(folder, options)).damaged;
-  options.logger?.info("rewriting the store's large MANIFEST", { path: folder, "size-bytes": manifestBytes });
-  return withDatabaseLock(folder, async () => {
-    const { manifest, damaged } = await checkFiles(folder, options);
-    if (manifest) await rewriteManifest(manifest);
-    return damaged;
-  });
-}
-
-async function checkFiles(
-  folder: string,
-  { maxCheckedBytes, acceptsRecordedDamage }: PrepareOptions,
-): Promise<{ readonly manifest: Manifest | undefined; readonly damaged: readonly DamagedRows[] }> {
-  const manifest = await checkManifestAndLogs(folder);
-  const damaged = manifest ? await checkTables(folder, manifest, maxCheckedBytes) : [];
-  if (damaged[0] && !acceptsRecordedDamage) throw new DamageError("open", damaged[0].damage);
-  return { manifest, damaged };
+  const isLarge = manifestBytes > MAX_UNTRIMMED_BYTES;
+  const prepare = async (): Promise<RowGuard | undefined> => {
+    const manifest = await checkManifestAndLogs(folder);
+    const guard = manifest && (await checkTables(manifest));
+    if (manifest && isLarge) await rewriteManifest(manifest);
+    return guard;
+  };
+  if (!isLarge) return prepare();
+  logger?.info("rewriting the store's large MANIFEST", { path: folder, "size-bytes": manifestBytes });
+  return withDatabaseLock(folder, prepare);
 }
 
 /** Replaces the manifest in one rename, after the new file has been synced. A store that cannot open keeps its old one. */

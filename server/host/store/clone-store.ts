@@ -6,15 +6,16 @@ import { FileTable } from "../../value-files/file-table.ts";
 import { valueFilePath } from "../../value-files/value-file-options.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { beginCopy } from "../leveldb/begin-copy.ts";
-import { MAX_START_CHECK_BYTES, openLeveldownStore } from "../leveldb/leveldown-store.ts";
 import { withValueFiles } from "./open-store.ts";
+import { newestTables } from "../leveldb/leveldown-damage.ts";
+import { openRows } from "./open-rows.ts";
 
 /** The small files that an open store changes in place, apart from the manifest. */
-const CHANGING_FILE = /^(CURRENT|\d+\.log|damaged-rows\.json)$/;
+const CHANGING_FILE = /^(CURRENT|checksums|\d+\.log|damaged-rows\.json)$/;
 
 /**
  * Opens a copy of a closed store in the new folder `to`. The two share the files that never change, as hard links, so
- * the copy takes little time and space. It checks as many tables as a starting member does, and rejects any damage that
+ * the copy takes little time and space. It checks the newest tables, and rejects any damage that
  * it finds. The caller syncs the folder.
  */
 export async function cloneStore(from: string, to: string): Promise<Store> {
@@ -23,7 +24,8 @@ export async function cloneStore(from: string, to: string): Promise<Store> {
     if (CHANGING_FILE.test(name)) await copy(join(from, name), to);
     else if (name.endsWith(".ldb")) await share(join(from, name), to);
   }
-  const rows = await openLeveldownStore(to, undefined, MAX_START_CHECK_BYTES);
+  const opened = await openRows(to, { tablesToCheck: newestTables });
+  const { rows } = opened;
   try {
     const { files } = await FileTable.load(rows);
     for (const file of files) {
@@ -37,7 +39,7 @@ export async function cloneStore(from: string, to: string): Promise<Store> {
     await rows.close();
     throw error;
   }
-  return withValueFiles(rows, to);
+  return withValueFiles(opened, to);
 }
 
 /** Links a file into a folder, or copies it if the file system has no links. */

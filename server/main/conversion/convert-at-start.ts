@@ -38,12 +38,11 @@ export async function convertAtStart(config: Config, logger: Logger): Promise<vo
 }
 
 async function convert(config: Config, folder: DataFolder, logger: Logger): Promise<void> {
-  const { compatibility, valueFiles, dropsV2Data } = config;
+  const { compatibility, dropsV2Data } = config;
   const lock = await lockEtcdWal(folder);
   try {
     await convertFromEtcd({
       compatibility,
-      valueFiles,
       dropsV2Data,
       disk: lock?.disk ?? nodeDisk,
       folder,

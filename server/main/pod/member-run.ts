@@ -4,7 +4,7 @@ import { hexId, NO_NODE } from "../../base/ids.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
-import { dataFolder, DataFormat, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
+import { dataFolder, DATA_FORMAT, type DataFolder } from "../../data-dir/data-folder.ts";
 import { makeDurableFolder } from "../../data-dir/durable-folder.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile, StartedOwner } from "../../data-dir/permits/owner-file.ts";
@@ -89,7 +89,6 @@ export class MemberRun {
   #phase: Phase;
   #node: Node | undefined;
   #catchUp: CatchUpStats | undefined;
-  #dataFormat: DataFormat | undefined;
   /** It outlives the node, whose finding is newer than `#contents`. */
   #divergence: Node["divergence"] | undefined;
   #isStopping = false;
@@ -125,7 +124,7 @@ export class MemberRun {
     Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion" | "diverged"> {
     const { damage, requested } = this.#options.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
-    const dataFormat = this.#node?.machine.membership.hasSeenStandby ? DataFormat.standby : this.#dataFormat;
+    const dataFormat = DATA_FORMAT;
     const promotion = this.#promotion.report(this.#phase, this.#contents);
     const diverged = (this.#divergence?.isFound ?? this.#contents.isDiverged) || undefined;
     return { ...progress, dataFormat, damage, verification: requested, promotion, diverged };
@@ -260,7 +259,6 @@ export class MemberRun {
       const node = await startMember(this.#memberOptions(owner));
       this.#node = node;
       this.#divergence = node.divergence;
-      this.#dataFormat = await readFormat(nodeDisk, this.#folder);
       return node;
     } catch (error) {
       if (error instanceof BootstrapError) return error;

@@ -1,9 +1,8 @@
 import { basename, join } from "node:path";
-import { recheckRecords } from "../../backend/damaged-rows.ts";
+import { recheckFindings } from "../../backend/damaged-rows.ts";
 import type { Store } from "../../backend/store.ts";
 import { hexId } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
-import type { Config } from "../../config/config.ts";
 import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
 import { writeDurableFile } from "../../data-dir/durable-file.ts";
 import { isSameMember, ownerMember } from "../../data-dir/permits/permitted-member.ts";
@@ -31,7 +30,6 @@ import type { PromotionRequest } from "./promotion-request.ts";
 
 export interface PromotionOptions {
   readonly recipient: PermitRecipient;
-  readonly config: Config;
   readonly logger: Logger;
   readonly onStep: (step: PromotionStep) => void;
 }
@@ -128,14 +126,13 @@ export class Promotion {
   }
 
   async #build({ member, bumpRevision, seenRevision }: PromotionRequest): Promise<RestoredMarker> {
-    const { recipient, config, onStep } = this.#options;
+    const { recipient, onStep } = this.#options;
     const { clusterUid, podName, peerUrl } = recipient;
     const { revision: promotedRevision, lackedRevisions } = await promoteMember(
       { folder: this.#folder, member, seenRevision, onStep, cloneStore: (from, to) => this.#cloneIntact(from, to) },
       {
         disk: nodeDisk,
         openStore: openDiskStore,
-        valueFiles: config.valueFiles,
         folder: dataFolder(this.#staging, undefined),
         hasSeparateWalFolder: false,
         cluster: { selfName: podName, token: clusterUid, members: [{ name: podName, peerUrls: [peerUrl] }] },
@@ -156,7 +153,7 @@ export class Promotion {
     const { damage } = await new VerificationFile(this.#folder, from).read();
     const store = await cloneStore(from, to);
     try {
-      await recheckRecords(store, damage);
+      await recheckFindings(store, damage);
       return store;
     } catch (error) {
       await store.close();

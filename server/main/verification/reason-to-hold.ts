@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { recheckRecords } from "../../backend/damaged-rows.ts";
+import { recheckFindings } from "../../backend/damaged-rows.ts";
 import { newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { openDiskStore } from "../../host/store/open-store.ts";
@@ -25,7 +25,7 @@ export async function takeReasonToHold(folder: DataFolder): Promise<Damage | und
     await readFormat(nodeDisk, folder);
     const store = await openDiskStore(storeFolder);
     try {
-      await recheckRecords(store, saved);
+      await recheckFindings(store, saved);
     } finally {
       await store.close();
     }

@@ -39,7 +39,7 @@ export class RecordRows {
 
   constructor(options: RecordRowsOptions) {
     this.#options = options;
-    this.#scan = options.store.scan(bucketRange("key"), { readsUpToDamage: true });
+    this.#scan = options.store.scan(bucketRange("key"));
   }
 
   /** Yields all rows in order. Rejects with the store's error if a record is neither readable nor on a peer. */

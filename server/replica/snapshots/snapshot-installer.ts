@@ -142,7 +142,7 @@ export class SnapshotInstaller {
     const targetFolder = storeFolder(folder, index);
     await disk.remove(targetFolder);
     await disk.rename(newFolder, targetFolder);
-    await disk.syncFolder(folder.member);
+    await disk.syncFolder(folder.stores);
     const old = { store: replica.store, folder: replica.storeFolder };
     const store = await openStore(targetFolder);
     const machine = await this.#loadState(newFolder, store);
@@ -175,7 +175,7 @@ export class SnapshotInstaller {
     this.#stats.catchUp.begin("LoadingStore");
     const onLoaded = this.#trackProgress("LoadingStore", "loading database snapshot");
     const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));
-    await loadStore(metered, machine, (work) => workQueue.run(work));
+    await loadStore(metered, machine, { run: (work) => workQueue.run(work) });
     this.#stats.catchUp.end("LoadingStore");
     return machine;
   }

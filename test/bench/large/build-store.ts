@@ -32,7 +32,6 @@ export async function buildStore(folder: string, values: Store, compression: num
   const target = {
     disk: nodeDisk,
     openStore: openDiskStore,
-    valueFiles: "on",
     folder: dataFolder(folder, undefined),
     hasSeparateWalFolder: false,
     cluster: { selfName: "m0", token: "bench", members: [{ name: "m0", peerUrls: ["http://127.0.0.1:2380"] }] },
@@ -40,7 +39,7 @@ export async function buildStore(folder: string, values: Store, compression: num
     random: cryptoRandom,
   } as const;
   await restoreRows(target, generateRows({ ...values, keys: 0 }, compression), folder);
-  const store = await openDiskStore(storeFolder(target.folder, 0), { writesValueFiles: true });
+  const store = await openDiskStore(storeFolder(target.folder, 0));
   const loader = new ImportLoader(new StateMachine(MACHINE_OPTIONS));
   await importDatabase(generateRows(values, compression), store, { loader, visit: () => true, finish: () => [] });
   runToCompletion(loader.finish());

@@ -65,7 +65,7 @@ test.each([
   expect(kvorumHelp.status).toBe(0);
   const globalFlags = args.length === 0 ? [] : ["write-out"];
   const flagsAddedIn37 = args.length === 0 ? ["timeout"] : [];
-  const ownFlags = args.includes("restore") ? ["value-files", "salvage", "keep-identity"] : [];
+  const ownFlags = args.includes("restore") ? ["salvage", "keep-identity"] : [];
   const expected = [...listedFlags(runEtcdTool(...args, "--help").stdout), ...flagsAddedIn37, ...ownFlags];
   expect([...listedFlags(kvorumHelp.stdout), ...globalFlags].toSorted()).toEqual(expected.toSorted());
   expect(runKvorumTool("help", ...args).stdout).toBe(kvorumHelp.stdout);

@@ -132,21 +132,25 @@ test.concurrent("a sole member cancels only the watchers that need a damaged val
   expect(outcomes).toEqual({ 1: canceled, 2: canceled, 3: [5n], 4: [3n, 4n] });
 });
 
-test.concurrent("a member does not start with a flipped bit in a table", async (context) => {
+test.concurrent("a member does not start if it must read a row with a flipped bit", async (context) => {
   const member = await memberWithData(context);
   await member.stop();
-  const file = flipBit(member.dataDir, ".ldb", "small value");
+  flipBit(member.dataDir, ".ldb", "small value");
   member.start();
-  await expect(member.ready()).rejects.toThrow(`${file}: a block does not match its checksum at offset 0`);
+  await expect(member.ready()).rejects.toThrow("a row does not match its checksum (revision 3)");
 });
 
-test.concurrent("a running member serves no row from a table's block that it has found damaged", async (context) => {
-  const member = await memberWithData(context);
-  await waitUntil("the value is in a table", () => findText(member.dataDir, ".ldb", "small value"));
-  const file = flipBit(member.dataDir, ".ldb", "small value");
-  expect(await finding(member)).toMatchObject({ file });
-  await expect(read(member, "small")).rejects.toMatchObject({ code: DATA_LOSS });
-  await member.client.put("large", "overwritten");
-  await member.client.call(KV.method.compact, { revision: 5n, physical: true });
-  expect(await read(member, "large")).toBe("overwritten");
-});
+test.concurrent(
+  "a running member reports a damaged table, and fails only the read of the damaged row",
+  async (context) => {
+    const member = await memberWithData(context);
+    await waitUntil("the value is in a table", () => findText(member.dataDir, ".ldb", "small value"));
+    const file = flipBit(member.dataDir, ".ldb", "small value");
+    expect(await finding(member)).toMatchObject({ file });
+    await expect(read(member, "small")).rejects.toMatchObject({ code: DATA_LOSS });
+    expect(await read(member, "other")).toBe("intact");
+    await member.client.put("large", "overwritten");
+    await member.client.call(KV.method.compact, { revision: 5n, physical: true });
+    expect(await read(member, "large")).toBe("overwritten");
+  },
+);

@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { existsSync, renameSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { StateMachine } from "../../../server/apply/state-machine.ts";
-import type { Store } from "../../../server/backend/store.ts";
+import type { Store, StoreOperation } from "../../../server/backend/store.ts";
 import { must } from "../../../server/base/assert.ts";
 import { dataFolder, newestStoreFolder } from "../../../server/data-dir/data-folder.ts";
 import { MACHINE_OPTIONS } from "../../../server/data-dir/restore/apply-remaining-log.ts";
@@ -16,6 +16,10 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { filesEndingWith } from "../../support/storage/damaged-files.ts";
+import { VALUE_FILES_PREFIX } from "../../../server/backend/buckets.ts";
+import { forEachRow } from "../../../server/backend/read-ahead.ts";
+import { openLeveldownStore } from "../../../server/host/leveldb/leveldown-store.ts";
+import { toOlderFormat } from "../../support/storage/older-format.ts";
 
 /** The flag that keeps a member's writes out of its store, so that only the WAL has them after a kill. */
 export const NO_FLUSH = "--backend-batch-interval=1h";
@@ -104,6 +108,22 @@ export class LoneMember {
   async forgetWal(...flags: readonly string[]): Promise<void> {
     const { isRestored, stderr } = await this.restore(...flags);
     if (!isRestored) throw new Error(stderr);
+    await this.#writeTable();
+  }
+
+  /** Turns the stopped member's directory into one of format 1, whose rows hold every record and have no checksums. */
+  async toFirstFormat(): Promise<void> {
+    const path = await toOlderFormat(nodeDisk, dataFolder(this.server.dataDir, undefined), 1);
+    const [from, to] = [await openDiskStore(path), await openLeveldownStore(`${path}.rows`)];
+    const operations: StoreOperation[] = [];
+    await forEachRow(from, { from: Uint8Array.of(0), to: undefined }, ([key, value]) => {
+      if (key[0] !== VALUE_FILES_PREFIX) operations.push({ key, value });
+    });
+    await to.write(operations, { sync: true });
+    await Promise.all([from.close(), to.close()]);
+    renameSync(join(path, "kvorum.json"), `${path}.rows/kvorum.json`);
+    rmSync(path, { recursive: true });
+    renameSync(`${path}.rows`, path);
     await this.#writeTable();
   }
 

@@ -14,7 +14,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 async function podWithData({ onTestFinished }: TestContext): Promise<Pod> {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-damaged-pod-"));
   const operator = new ManualOperator("uid", () => [pod]);
-  const command = ["KVORUM_VALUE_FILES=on", ...kvorumCommand("kvorum")];
+  const command = [...kvorumCommand("kvorum")];
   const pod = await Pod.create(
     { clusterUid: "uid", publicKey: operator.signer.publicKey, folder, command },
     "x-0",

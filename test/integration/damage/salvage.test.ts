@@ -147,7 +147,8 @@ test.concurrent("a flipped bit in a table is corrected, but wider damage to the 
 
 test.concurrent("a large value in a table is dropped alone after a flipped bit", async (context) => {
   const member = await memberWith(context, { k: "old", other: "1" }, { k: "new".padEnd(100_000, "."), last: "1" });
-  await member.forgetWal("--value-files=off");
+  await member.forgetWal();
+  await member.toFirstFormat();
   flipBit(member.server.dataDir, ".ldb", "new.");
   expect(await salvage(member)).toEqual({
     dropped: ['dropped "k" at revision 4: its current value cannot be read'],

@@ -12,7 +12,7 @@ import { Client } from "../../../server/client/client.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 
-const STORE = "member/store-0000000000000000";
+const STORE = "member/snap/db/store-0000000000000000";
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 const put = ({ client }, key, value = key, lease = 0n) =>

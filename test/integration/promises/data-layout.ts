@@ -7,9 +7,7 @@ export interface DataLayout {
   readonly hasValueFiles: boolean;
 }
 
-export const INLINE: DataLayout = { format: "1\n", hasValueFiles: false };
-export const VALUE_FILES: DataLayout = { format: "2\n", hasValueFiles: true };
-export const WITH_STANDBY: DataLayout = { format: "3\n", hasValueFiles: true };
+export const CURRENT_LAYOUT: DataLayout = { format: "4\n", hasValueFiles: true };
 
 export function layoutOf({ dataDir }: { readonly dataDir: string }): DataLayout {
   return {

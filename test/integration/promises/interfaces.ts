@@ -7,6 +7,9 @@ const DELIBERATE_CHANGES: readonly RegExp[] = [
   /^chart values\.watchNamespaces defaults to \[\]$/,
   /^chart values\.image\.repository defaults to /,
   /^crd v1alpha1\/Etcd(?:Cluster|Restore)\.[\w.]+\.valueFiles /,
+  /^(?:flag|default) .* --value-files\b/,
+  // Only a member gets an answer other than 404.
+  /^route (?:pod-)?peer \/kvorum\/records\/$/,
   // --compatibility=3.6 brings these back.
   /^(?:metric|label) member etcd_debugging_store_/,
 ];

@@ -100,5 +100,4 @@ export const RELEASES: readonly Release[] = [
   },
 ];
 
-/** The newest release that supports only format 1 of the data directory. */
-export const LAST_FORMAT_1_RELEASE: Release = must(RELEASES.find(({ name }) => name === "99b85943"));
+export const LAST_RELEASE: Release = must(RELEASES.at(-1));

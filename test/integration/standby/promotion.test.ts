@@ -20,7 +20,11 @@ import { LEASE, lostPrimary, memberFolder, volumeEntries } from "./lost-primary.
 import { ACCEPTED, BUMP, fileHashes, localKeys, Site } from "./sites.ts";
 
 function storeFiles(member: string, suffix: string): readonly string[] {
-  const store = join(member, readdirSync(member).findLast((name) => name.startsWith("store-")) ?? "");
+  const store = join(
+    member,
+    "snap/db",
+    readdirSync(join(member, "snap/db")).findLast((name) => name.startsWith("store-")) ?? "",
+  );
   return readdirSync(store).flatMap((name) => (name.endsWith(suffix) ? [join(store, name)] : []));
 }
 

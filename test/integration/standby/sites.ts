@@ -20,7 +20,7 @@ export class Site {
   constructor(clusterUid: string, flags: readonly string[] = [], program = "kvorum") {
     this.operator = new ManualOperator(clusterUid, () => this.pods.filter(({ server }) => server.isRunning));
     const { publicKey } = this.operator.signer;
-    const command = ["KVORUM_VALUE_FILES=on", ...kvorumCommand(program)];
+    const command = [...kvorumCommand(program)];
     this.cluster = { clusterUid, publicKey, folder: tempFolder(), command, flags };
   }
 

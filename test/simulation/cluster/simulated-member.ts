@@ -20,6 +20,7 @@ import { openValueFileStore } from "../../../server/value-files/value-file-store
 import { diskRangeReader } from "../../support/storage/disk-range-reader.ts";
 import { SimulatedStores } from "./simulated-stores.ts";
 import type { VirtualTime } from "./virtual-time.ts";
+import { withChecksums } from "./simulated-checksums.ts";
 
 export const TICK_MS = 100;
 export const ELECTION_TICKS = 10;
@@ -74,8 +75,8 @@ export class SimulatedMember {
   readonly #initialCluster: () => readonly InitialMember[];
   readonly #clusterState: "new" | "existing";
   readonly #skew: ClockSkew;
-  /** Most members write value files from the beginning. Some begin to after a restart, and some never do. */
-  readonly #firstStartWithValueFiles: number;
+  /** Most members have checksums from the beginning. The others migrate their stores after a restart. */
+  readonly #firstStartWithChecksums: number;
   #stores = new SimulatedStores();
   #disk = new SimulatedDisk();
   #process: SimulatedProcess | undefined;
@@ -103,7 +104,7 @@ export class SimulatedMember {
     this.#clusterState = options.clusterState;
     const { random } = options.world;
     this.#skew = { rate: 0.97 + random.below(60) / 1000, unixOffsetMs: random.below(120_000) - 60_000 };
-    this.#firstStartWithValueFiles = [1, 1, 2, Infinity][random.below(4)] ?? 1;
+    this.#firstStartWithChecksums = [1, 1, 2, 3][random.below(4)] ?? 1;
   }
 
   /** The node, if it has started and its process is alive. */
@@ -215,14 +216,16 @@ export class SimulatedMember {
       freeBytes: (folder) => Promise.resolve(this.#world.freeBytes?.(folder) ?? Infinity),
       openStore: async (path) =>
         openValueFileStore(
-          await this.#stores.open(disk, process, path, { doesSyncLie: planted.doesStoreSyncLie ?? false }),
+          await withChecksums(
+            await this.#stores.open(disk, process, path, { doesSyncLie: planted.doesStoreSyncLie ?? false }),
+            { folder: path, clock: process, isOldRelease: this.starts < this.#firstStartWithChecksums, onFailure },
+          ),
           {
             folder: path,
             disk: processDisk(this.#disk, process, { doesSyncLie: planted.doesValueSyncLie ?? false }),
             rangeReader: diskRangeReader(disk),
             freeBytes: () => Promise.resolve(Infinity),
             limits: VALUE_FILE_LIMITS,
-            writesValueFiles: this.starts >= this.#firstStartWithValueFiles,
             onFailure,
           },
         ),

@@ -7,6 +7,8 @@ import { fillDisk, leaveInodes, removeFiller, mount } from "./small-disk.ts";
 const DISK_MIB = 512;
 const KEYS = 6000;
 const VALUE = "v".repeat(16 * 1024);
+/** Records of this size stay in LevelDB. */
+const SMALL_VALUE = "v".repeat(1900);
 const WRITERS = 16;
 const DEFRAGMENT_TIMEOUT_MS = 120_000;
 
@@ -20,7 +22,7 @@ export async function checkDefragmentOnFullDisk(
   const member = cluster.member(0);
   mount(member, DISK_MIB);
   await cluster.start();
-  await putKeys(member, 1);
+  await putKeys(member, 1, hasValueFiles ? VALUE : SMALL_VALUE);
   // Value files without garbage need no space to be defragmented.
   if (hasValueFiles) await makeGarbage(member);
   for (const leaveMib of [4, 1, 0]) {
@@ -70,10 +72,10 @@ async function makeGarbage(member: ClusterMember): Promise<void> {
 }
 
 /** Writes every `step`th key. */
-async function putKeys({ client }: ClusterMember, step: number): Promise<void> {
+async function putKeys({ client }: ClusterMember, step: number, value = VALUE): Promise<void> {
   let next = 0;
   const write = async (): Promise<void> => {
-    while (next * step < KEYS) await client.put(`key${String(step * next++)}`, VALUE, 30_000);
+    while (next * step < KEYS) await client.put(`key${String(step * next++)}`, value, 30_000);
   };
   await Promise.all(Array.from({ length: WRITERS }, write));
 }

@@ -50,7 +50,7 @@ await verdicts.conclude(async () => {
       ),
     defragment: async () => {
       await withCluster(1, [], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts, true));
-      await withCluster(1, ["--value-files=off"], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts, false));
+      await withCluster(1, [], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts, false));
     },
   };
   for (const [name, run] of Object.entries(parts)) if ((values.only ?? name) === name) await run();

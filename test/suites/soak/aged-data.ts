@@ -2,7 +2,6 @@ import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { newClusterIdentity } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import { dataFolder, storeFolder } from "../../../server/data-dir/data-folder.ts";
-import { openInFormat } from "../../../server/data-dir/data-format.ts";
 import { initialPosition } from "../../../server/data-dir/restore/new-cluster-rows.ts";
 import { restoreRows } from "../../../server/data-dir/restore/restore-snapshot.ts";
 import { positionRows } from "../../../server/data-dir/store/import-database.ts";
@@ -41,12 +40,12 @@ export async function writeAgedData({ members }: Cluster, { revision, index, ter
   for (const { name, dataDir } of members) {
     const cluster = { selfName: name, token: "aged", members: initialMembers };
     const target = { disk, openStore, folder: dataFolder(dataDir, undefined), cluster, random: cryptoRandom };
-    const settings = { valueFiles: "auto", hasSeparateWalFolder: false, bumpRevision: 0 } as const;
+    const settings = { hasSeparateWalFolder: false, bumpRevision: 0 } as const;
     await restoreRows({ ...target, ...settings }, slicesOf([row, ...metaRows()]), "aged data");
 
     const identity = newClusterIdentity(cluster);
     const snapshot = { ...initialPosition(identity), index, term };
-    const store = await openInFormat(target, storeFolder(target.folder, 0));
+    const store = await target.openStore(storeFolder(target.folder, 0));
     await store.write(positionRows(snapshot), { sync: true });
     await store.close();
     await removeWal(disk, target.folder.wal);

@@ -23,8 +23,8 @@ const KEYS = 3;
 const FILLERS = 10;
 
 /** Returns the value of the key `k/NUMBER` in a damaged cluster. */
-export function valueOf(keyNumber: number): string {
-  return `value ${String(keyNumber)}`.padEnd(4000, ".");
+export function valueOf(keyNumber: number, isInTable = false): string {
+  return `value ${String(keyNumber)}`.padEnd(isInTable ? 1900 : 4000, ".");
 }
 
 /** Starts three members with the keys `k/0` to `k/2`. Resolves when each damaged member has reported its damage. */
@@ -33,7 +33,7 @@ export async function damagedCluster(
   { damagedKeys, isInTable = false, third, extraFlags = [] }: DamagedClusterOptions,
 ): Promise<Cluster> {
   const binary = serverBinary("kvorum");
-  const flags = ["--snapshot-count=100", "--snapshot-catchup-entries=50", ...(isInTable ? ["--value-files=off"] : [])];
+  const flags = ["--snapshot-count=100", "--snapshot-catchup-entries=50"];
   const cluster = await Cluster.create({
     binary,
     size: 3,
@@ -44,8 +44,9 @@ export async function damagedCluster(
   await cluster.start();
   const { client } = cluster.member(2);
   for (let number = 0; number <= KEYS; number++) {
-    for (let count = 0; count < (isInTable ? FILLERS : 0); count++) await client.put("filler", valueOf(-1), 30_000);
-    if (number < KEYS) await client.put(`k/${String(number)}`, valueOf(number), 30_000);
+    for (let count = 0; count < (isInTable ? FILLERS : 0); count++)
+      await client.put("filler", valueOf(-1, true), 30_000);
+    if (number < KEYS) await client.put(`k/${String(number)}`, valueOf(number, isInTable), 30_000);
   }
   await Promise.all(cluster.members.map((member) => member.client.range({ key: Buffer.from("k/0") }, 30_000)));
   // A restart empties the caches.

@@ -10,7 +10,7 @@ const SLICE_BYTES = 1 << 20;
  * bucket, and flips a bit in the last byte of the last record that it has read.
  */
 export async function damageStore(dataDir: string): Promise<void> {
-  const member = join(dataDir, "member");
+  const member = join(dataDir, "member/snap/db");
   const newest = readdirSync(member)
     .filter((name) => /^store-[0-9a-f]+$/.test(name))
     .toSorted()

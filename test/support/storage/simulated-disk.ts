@@ -26,6 +26,14 @@ interface FolderNode {
 
 type Node = FileNode | FolderNode;
 
+/** A rename from one folder to another, of which neither has been synced since. */
+interface Move {
+  readonly source: FolderNode;
+  readonly target: FolderNode;
+  readonly name: string;
+  readonly node: Node;
+}
+
 /** Called before every operation; it may throw to make the operation fail, or return a promise to make it wait. */
 export type DiskHook = (operation: string, path: string) => Promise<void> | void;
 
@@ -36,6 +44,7 @@ export type DiskHook = (operation: string, path: string) => Promise<void> | void
 export class SimulatedDisk implements Disk {
   readonly #root: FolderNode;
   readonly #locks = new Set<string>();
+  #moves: Move[] = [];
   #isDead = false;
   hook: DiskHook | undefined;
 
@@ -54,12 +63,21 @@ export class SimulatedDisk implements Disk {
   cutPower(random?: Random): SimulatedDisk {
     this.#isDead = true;
     recoverFolder(this.#root, random);
+    // A journaling file system never loses both names of a renamed folder.
+    for (const { source, target, name, node } of this.#moves) {
+      if ([source, target].some(({ current }) => [...current.values()].includes(node))) continue;
+      if (node.kind === "folder") recoverFolder(node, random);
+      for (const entries of [target.current, target.synced]) entries.set(name, node);
+    }
     return new SimulatedDisk(this.#root);
   }
 
   /** Returns an independent copy of the disk. */
   copy(): SimulatedDisk {
-    return new SimulatedDisk(structuredClone(this.#root));
+    const [root, moves] = structuredClone([this.#root, this.#moves] as const);
+    const copy = new SimulatedDisk(root);
+    copy.#moves = moves;
+    return copy;
   }
 
   /** Returns the size of each file in a folder by its path. It does not run the hook. */
@@ -163,6 +181,8 @@ export class SimulatedDisk implements Disk {
     if (replaced?.kind === "folder" && replaced.current.size > 0) throw failure("rename", from, "ENOTEMPTY");
     source.folder.current.delete(source.name);
     target.folder.current.set(target.name, node);
+    if (node.kind === "folder" && source.folder !== target.folder && source.folder.synced.get(source.name) === node)
+      this.#moves.push({ source: source.folder, target: target.folder, name: target.name, node });
   }
 
   async remove(path: string): Promise<void> {
@@ -177,6 +197,7 @@ export class SimulatedDisk implements Disk {
     await this.#beforeOperation("syncFolder", path);
     const folder = this.#folder("syncFolder", path);
     folder.synced = new Map(folder.current);
+    this.#moves = this.#moves.filter(({ source, target }) => source !== folder && target !== folder);
   }
 
   async lock(path: string): Promise<DiskLock> {

@@ -12,7 +12,6 @@ const POD_SETTINGS: PodSettings = {
   listenHost: "0.0.0.0",
   tls: "off",
   tlsFolder: "/tls",
-  valueFiles: "off",
 };
 
 const urlStrings = (urls: readonly { readonly text: string }[]): readonly string[] => urls.map(({ text }) => text);
@@ -21,7 +20,6 @@ describe("a member's configuration", () => {
   test("is derived from its pod's settings", () => {
     const { config } = memberConfig(POD_SETTINGS, []);
     expect(config.name).toBe("x-0");
-    expect(config.valueFiles).toBe("off");
     expect(config.dataDir).toBe("/var/lib/kvorum");
     expect(config.initialClusterToken).toBe("uid");
     expect(urlStrings(config.initialAdvertisePeerUrls)).toEqual(["http://x-0.x-peers.ns.svc:2380"]);

@@ -220,15 +220,6 @@ describe.each([
   });
 });
 
-test.each(["on", "off"])("--value-files=%s can be set by a flag, the environment or a file", (value) => {
-  const configs = [
-    loadValid(`--value-files=${value}`),
-    loadValid("", { env: { ETCD_VALUE_FILES: value } }),
-    loadValid("--config-file /etcd.yml", { files: { "/etcd.yml": `value-files: ${value}\n` } }),
-  ];
-  expect(configs.map(({ valueFiles }) => valueFiles)).toEqual([value, value, value]);
-});
-
 describe("a deprecated flag name", () => {
   test("sets the flag that replaced it, with a warning", () => {
     expect(loadValid("--experimental-watch-progress-notify-interval 5s").watchProgressNotifyIntervalMs).toBe(5000);

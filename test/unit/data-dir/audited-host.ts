@@ -65,7 +65,6 @@ export class AuditedHost {
       clusterState: "new",
       calls: {},
       compatibility: COMPATIBILITIES["3.6"],
-      valueFiles: "auto",
       freeBytes: async () => Infinity,
       random: seededRandom(1),
       logger: { debug: () => {}, info: () => {}, warn, error: warn },

@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { dataFolder, prepareDataFolder, removeLeftovers } from "../../../server/data-dir/data-folder.ts";
+import { DATA_FORMAT, dataFolder, prepareDataFolder, removeLeftovers } from "../../../server/data-dir/data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../../../server/data-dir/durable-file.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
+import { WRITTEN_FORMAT } from "../../../operator/controllers/image-format.ts";
 
 describe("the data directory", () => {
   test("a new data directory and its parent directories survive a power cut", async () => {
@@ -24,19 +25,16 @@ describe("the data directory", () => {
     const folder = dataFolder("/data", undefined);
     await prepareDataFolder(disk, folder);
     const file = await disk.open("/data/member/format", "write");
-    await file.write([Buffer.from("4\n")], 0);
+    await file.write([Buffer.from("5\n")], 0);
     await expect(prepareDataFolder(disk, folder)).rejects.toThrow("written by a newer release");
   });
 
-  test.each([
-    ["000005.ldb", "1\n"],
-    ["000001.val", "2\n"],
-  ])("a store with the file %s gets the lowest format that fits it if its format file is lost", async (name, text) => {
+  test("a store whose format file is lost gets the current format, which every store can have", async () => {
     const disk = new SimulatedDisk();
     await disk.makeFolder("/data/member/store-0000000000000000");
-    await disk.open(`/data/member/store-0000000000000000/${name}`, "create");
+    await disk.open("/data/member/store-0000000000000000/000005.ldb", "create");
     await prepareDataFolder(disk, dataFolder("/data", undefined));
-    expect(await readSmallFile(disk, "/data/member/format")).toBe(text);
+    expect(await readSmallFile(disk, "/data/member/format")).toBe("4\n");
   });
 
   test("a directory that etcd wrote is rejected", async () => {
@@ -85,4 +83,8 @@ describe("the data directory", () => {
     await removeLeftovers(disk, folder, "");
     expect(await disk.list(folder.snapshots)).toEqual(["0-0.wal"]);
   });
+});
+
+test("the operator knows the format that its image writes", () => {
+  expect(WRITTEN_FORMAT).toBe(DATA_FORMAT);
 });

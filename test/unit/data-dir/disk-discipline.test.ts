@@ -5,7 +5,6 @@ import { convertToEtcd } from "../../../server/data-dir/conversion/convert-to-et
 import { removeStagedStore, stagedPaths } from "../../../server/data-dir/conversion/staged-files.ts";
 import { withConversionLock } from "../../../server/data-dir/conversion/with-conversion-lock.ts";
 import { dataFolder, storeFolder } from "../../../server/data-dir/data-folder.ts";
-import { raiseFormatForStandby } from "../../../server/data-dir/data-format.ts";
 import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
 import { makeDurableFolder } from "../../../server/data-dir/durable-folder.ts";
 import { discardData } from "../../../server/data-dir/permits/volume-files.ts";
@@ -19,6 +18,8 @@ import { AuditedHost, contents, FAILURE } from "./audited-host.ts";
 import { ConversionHost, firstEntries, puts } from "./conversion/conversion-host.ts";
 import { damagedMember } from "./salvage/damaged-member.ts";
 import { MEMBER, put, storeWith } from "./stopped-member.ts";
+import { writeStandbyMarker } from "../../../server/data-dir/safeguards/standby-marker.ts";
+import { toOlderFormat } from "../../support/storage/older-format.ts";
 
 /** The stopped member of the current operation. */
 let member;
@@ -148,8 +149,13 @@ const OPERATIONS = [
   ["a start on the data of an earlier release", [start(), withoutIdentities], start(), WAL_AND_STORE],
   ["a start that forces a new cluster", [ofEtcd, toKvorum, REPORTS], start(FORCED), WAL_AND_STORE],
   ["the start after a forced one", [start(), start(FORCED)], start(), WAL_AND_STORE],
-  ["a start that enables value files", [start({ valueFiles: "off" })], start({ valueFiles: "on" }), WAL_AND_STORE],
-  ["the change of the format for a standby", [start()], (host) => raiseFormatForStandby(host.options())],
+  [
+    "a start on an older format",
+    [start(), ({ disk }) => toOlderFormat(disk, dataFolder("/data", undefined), 3)],
+    start(),
+    WAL_AND_STORE,
+  ],
+  ["the recording of a standby", [start()], (host) => writeStandbyMarker(host.options().disk, host.options().folder)],
   ["the recording of a divergence", [start()], setDivergence(true)],
   ["the clearing of a divergence", [start(), setDivergence(true)], setDivergence(false)],
   ["the recording of a removal", [start()], async (host) => (await readRemovalMarker(host)).recordRemoval([2n])],

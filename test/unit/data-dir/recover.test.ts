@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { bucketKey, META } from "../../../server/backend/buckets.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
-import type { ValueFilesMode } from "../../../server/base/value-files-mode.ts";
 import { readSmallFile } from "../../../server/data-dir/durable-file.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { hasStoredMembership } from "../../../server/data-dir/safeguards/inspect-data.ts";
@@ -19,6 +18,8 @@ import { SimulatedProcess } from "../../simulation/cluster/simulated-process.ts"
 import { SimulatedStores } from "../../simulation/cluster/simulated-stores.ts";
 import { VirtualTime } from "../../simulation/cluster/virtual-time.ts";
 import { watchOrder } from "./watch-order.ts";
+import { DiskError, noSpaceError } from "../../../server/ports/disk-error.ts";
+import { toOlderFormat } from "../../support/storage/older-format.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const unreachable = (): Promise<never> => Promise.reject(new Error("peer is unreachable"));
@@ -72,9 +73,9 @@ class TestHost {
   readonly #startOptions: StartOptions;
   #disk = new SimulatedDisk();
   calls = 0;
-  valueFiles: ValueFilesMode = "auto";
-  /** Whether the store that was opened last writes value files. */
-  writesValueFiles: boolean | undefined;
+  /** Whether the store that was opened last may add checksums. */
+  migrates: boolean | undefined;
+  isDiskFull = false;
   readonly warnings: string[] = [];
 
   constructor(startOptions: StartOptions) {
@@ -83,6 +84,10 @@ class TestHost {
 
   format(): Promise<string | undefined> {
     return readSmallFile(this.#disk, "/data/member/format");
+  }
+
+  toOlderFormat(format: number): Promise<void> {
+    return toOlderFormat(this.#disk, dataFolder("/data", undefined), format);
   }
 
   hasLog(): Promise<boolean> {
@@ -124,12 +129,16 @@ class TestHost {
       diesAt: () => ++this.calls >= crashAt,
     });
     const disk = processDisk(this.#disk, process, { doesSyncLie: false });
+    const open = disk.open.bind(disk);
+    disk.open = (path, mode) =>
+      this.isDiskFull && mode === "create"
+        ? Promise.reject(new DiskError("open", path, noSpaceError()))
+        : open(path, mode);
     const { memberId: _, ...machine } = MACHINE_OPTIONS;
     const recovering = recover({
       disk,
       machine,
       logger: { ...logger, warn: (message) => void this.warnings.push(message) },
-      valueFiles: this.valueFiles,
       clock: process,
       random: this.#random,
       forcesNewCluster,
@@ -137,8 +146,8 @@ class TestHost {
       folder: dataFolder("/data", undefined),
       walSegmentBytes: 4096,
       lock: (path) => disk.lock(path),
-      openStore: (path, { writesValueFiles }) => {
-        this.writesValueFiles = writesValueFiles;
+      openStore: (path, options) => {
+        this.migrates = options?.migrates;
         return this.#stores.open(disk, process, path, { doesSyncLie: false });
       },
     });
@@ -252,67 +261,52 @@ describe("recover", () => {
   });
 });
 
-async function startedHost(...modes: readonly ValueFilesMode[]): Promise<TestHost> {
+const STORE = "store-0000000000000000";
+const MARK = { key: bucketKey("meta", Buffer.from("mark")), value: Buffer.from("kept") };
+
+async function hostOfFormat(format: number, row = MARK): Promise<TestHost> {
   const host = new TestHost(NEW_CLUSTER);
-  for (const mode of modes) {
-    host.valueFiles = mode;
-    await host.recover();
-  }
+  await must(await host.recover()).replica.store.write([row], { sync: true });
+  await host.toOlderFormat(format);
+  host.migrates = undefined;
   return host;
 }
 
-describe("the format of the data directory", () => {
-  test.each([
-    [["auto"], 2],
-    [["on"], 2],
-    [["off"], 1],
-    [["off", "auto"], 1],
-    [["off", "on"], 2],
-    [["off", "on", "auto"], 2],
-    [["auto", "off"], 2],
-  ] as const)("is, after starts with --value-files set to %j, format %i", async (modes, format) => {
-    const host = await startedHost(...modes);
-    host.cutPower();
-    expect([await host.format(), host.writesValueFiles]).toEqual([`${String(format)}\n`, format === 2]);
-    expect(host.warnings).toHaveLength(format === 2 && modes.at(-1) === "off" ? 1 : 0);
+describe("a data directory of an older format", () => {
+  test.each([1, 2, 3])("goes from format %i to 4 and keeps its store, wherever the power fails", async (format) => {
+    const complete = await hostOfFormat(format);
+    await complete.recover();
+    for (let crashAt = 1; crashAt <= complete.calls + 1; crashAt++) {
+      const host = await hostOfFormat(format);
+      await host.recover(crashAt);
+      host.cutPower();
+      expect(host.migrates ? ["4\n"] : [`${format}\n`, "4\n"]).toContain(await host.format());
+      const { isFirstStart, hasHadStandby, replica } = must(await host.recover());
+      expect([isFirstStart, hasHadStandby, await host.format(), host.migrates]).toEqual([
+        false,
+        format === 3,
+        "4\n",
+        true,
+      ]);
+      expect(replica.storeFolder).toBe(`/data/member/snap/db/${STORE}`);
+      expect(await replica.store.getMany([MARK.key])).toEqual([MARK.value]);
+    }
   });
 
-  test("stays 1 if the start that should raise it is refused", async () => {
-    const host = await startedHost("off");
-    const { replica } = must(await host.recover());
-    const version = { key: bucketKey("meta", META.storageVersion), value: Buffer.from("9.9.0") };
-    await replica.store.write([version], { sync: true });
-    host.valueFiles = "on";
+  test("keeps its format if the start is refused", async () => {
+    const host = await hostOfFormat(1, { key: bucketKey("meta", META.storageVersion), value: Buffer.from("9.9.0") });
     await expect(host.recover()).rejects.toThrow("its store cannot be used");
-    expect([await host.format(), host.writesValueFiles]).toEqual(["1\n", false]);
+    expect([await host.format(), host.migrates]).toEqual(["1\n", false]);
   });
 
-  test("is durably 2 before a store writes value files, wherever the power fails", async () => {
-    const { calls: totalCalls } = await startedHost("off", "on");
-    for (let crashAt = 1; crashAt <= totalCalls; crashAt++) {
-      const host = await startedHost("off");
-      host.valueFiles = "on";
-      await host.recover(crashAt);
-      host.cutPower();
-      expect(host.writesValueFiles ? ["2\n"] : ["1\n", "2\n"]).toContain(await host.format());
-      expect((await host.recover())?.isFirstStart).toBe(false);
-      expect([await host.format(), host.writesValueFiles]).toEqual(["2\n", true]);
-    }
-  });
-
-  test.each([
-    ["auto", "off"],
-    ["off", "auto"],
-  ] as const)("follows the start that completes an interrupted first start (%s, then %s)", async (first, second) => {
-    const { calls: totalCalls } = await startedHost(first);
-    for (let crashAt = 1; crashAt <= totalCalls; crashAt++) {
-      const host = new TestHost(NEW_CLUSTER);
-      host.valueFiles = first;
-      await host.recover(crashAt);
-      host.cutPower();
-      host.valueFiles = second;
-      const decisiveMode = must(await host.recover()).isFirstStart ? second : first;
-      expect([crashAt, await host.format()]).toEqual([crashAt, decisiveMode === "off" ? "1\n" : "2\n"]);
-    }
+  test("starts on a full disk as it is, and is migrated by the next start", async () => {
+    const host = await hostOfFormat(3);
+    host.isDiskFull = true;
+    const { replica, hasHadStandby } = must(await host.recover());
+    expect([replica.storeFolder, hasHadStandby, host.migrates]).toEqual([`/data/member/${STORE}`, true, false]);
+    expect(host.warnings).toEqual([expect.stringContaining("the next start tries again")]);
+    host.isDiskFull = false;
+    await host.recover();
+    expect([await host.format(), host.migrates]).toEqual(["4\n", true]);
   });
 });

@@ -28,7 +28,9 @@ async function startedHost(use?) {
 /** Returns a host whose first start ended with a WAL and a store, but before its first entry. */
 async function hostWithEmptyWal() {
   const host = new AuditedHost();
-  host.failsAt = (await startedHost()).calls.findIndex((call) => call.startsWith("openStore /data/member/store-0"));
+  host.failsAt = (await startedHost()).calls.findIndex((call) =>
+    call.startsWith("openStore /data/member/snap/db/store-0"),
+  );
   await expect(host.start()).rejects.toThrow(FAILURE);
   return host.copy();
 }

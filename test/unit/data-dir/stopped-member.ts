@@ -87,7 +87,6 @@ export function restoreTarget(disk = new SparseDisk(), fields = {}) {
     disk,
     store,
     openStore: (path) => disk.makeFolder(path).then(() => store),
-    valueFiles: "off",
     folder: dataFolder("/new", undefined),
     hasSeparateWalFolder: false,
     cluster: cluster("new"),

@@ -4,7 +4,7 @@ import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { put } from "./store-machine.ts";
 
 test("a store's size counts its value files once", async ({ onTestFinished }) => {
-  const store = await openDiskStore(tempFolder(), { writesValueFiles: true });
+  const store = await openDiskStore(tempFolder());
   onTestFinished(() => store.close());
   const emptyBytes = await store.sizeOnDisk();
   await put(store, [1, 2], 100_000);

@@ -54,7 +54,6 @@ export class StoreMachine {
       rangeReader: diskRangeReader(disk),
       freeBytes,
       limits: LIMITS,
-      writesValueFiles: true,
       onFailure: (error) => this.failures.push(error),
       ...options,
     });

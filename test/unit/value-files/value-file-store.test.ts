@@ -15,6 +15,7 @@ import {
   revisionsUpTo,
   settle,
   StoreMachine,
+  LIMITS,
 } from "./store-machine.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 
@@ -69,7 +70,7 @@ test("a store that may not write value files still reads the existing ones", asy
   const first = await machine.open();
   await put(first, [1]);
   await first.close();
-  const store = await machine.open({ writesValueFiles: false });
+  const store = await machine.open({ limits: { ...LIMITS, minValueBytes: Infinity } });
   await put(store, [2]);
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([1, 2]));
   expect(machine.valueBytes()).toBe(300);
@@ -251,7 +252,7 @@ test("a collection does not bring back a record that was deleted after the colle
 
 test("a defragmentation moves large records from their rows to value files, in steps that fit the disk", async () => {
   const machine = new StoreMachine();
-  const inline = await machine.open({ writesValueFiles: false });
+  const inline = await machine.open({ limits: { ...LIMITS, minValueBytes: Infinity } });
   await put(inline, revisionsUpTo(50));
   await inline.close();
   machine.capacityBytes = 20_000;
@@ -266,7 +267,7 @@ test("a defragmentation moves large records from their rows to value files, in s
 
 test("a defragmentation finds a few large records among many small rows with few scans", async () => {
   const machine = new StoreMachine();
-  const inline = await machine.open({ writesValueFiles: false });
+  const inline = await machine.open({ limits: { ...LIMITS, minValueBytes: Infinity } });
   const large = [1, 2000, 55_000, 60_000];
   await put(inline, revisionsUpTo(60_000), 99);
   await put(inline, large);

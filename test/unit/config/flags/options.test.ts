@@ -14,7 +14,6 @@ const OWN_FLAGS = [
   "connection-threads",
   "io-threads",
   "value-cache-bytes",
-  "value-files",
   "convert-etcd-data",
   "check-data-dir",
   "policy-file",

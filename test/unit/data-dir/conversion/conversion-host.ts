@@ -241,7 +241,6 @@ function processOptions(host: ConversionHost, stores: SimulatedStores) {
     walSegmentBytes: SEGMENT_BYTES,
     openStore: (path: string): Promise<Store> => stores.open(disk, process, path, faults) as Promise<Store>,
     compatibility: COMPATIBILITIES["3.6"],
-    valueFiles: "auto" as const,
     dropsV2Data: false,
     dataMemoryBytes: host.dataMemoryBytes,
     freeBytes: async () => host.freeBytes,

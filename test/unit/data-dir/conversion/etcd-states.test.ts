@@ -227,24 +227,24 @@ describe("a directory is refused unchanged", () => {
 });
 
 describe("stored formats", () => {
-  test("the marker file has format 1, needs the same WAL, and is refused if it is newer or damaged", async () => {
+  test("the marker file has format 2, needs the same WAL, and is refused if it is newer or damaged", async () => {
     const host = await ConversionHost.ofEtcd(UP_TO_6, [LOG_UP_TO_6]);
     host.diesAt = (operation, path) => operation === "renamed" && path === "/data/proxy";
     await host.toKvorum();
     host.diesAt = () => false;
     const segment = "0000000000000001-0000000000000006.wal";
-    const marker = { format: 1, to: "kvorum", release: "3.6", dataFormat: 2, index: 6, segment };
+    const marker = { format: 2, to: "kvorum", release: "3.6", index: 6, segment };
     expect(JSON.parse((await readSmallFile(host.disk, "/data/proxy")) ?? "")).toEqual({
       ...marker,
       note: expect.any(String),
     });
     const source = await readSmallFile(host.disk, "/data/member/store.converting/source.json");
-    expect(JSON.parse(source ?? "")).toEqual({ format: 1, fingerprint: expect.any(String), index: 6, dataFormat: 2 });
+    expect(JSON.parse(source ?? "")).toEqual({ format: 2, fingerprint: expect.any(String), index: 6 });
     const withoutWal = host.copy();
     await withoutWal.disk.remove("/wal/converting.tmp");
     await expectRefusal(withoutWal, /its WAL is not in \/wal/);
     for (const [text, reason] of [
-      [JSON.stringify({ ...marker, format: 2 }), /newer release/],
+      [JSON.stringify({ ...marker, format: 3 }), /newer release/],
       ["{", /damaged/],
     ] as const) {
       await writeDurableFile(host.disk, "/data/proxy", text);

@@ -53,12 +53,11 @@ async function killedImport(errorAtOpen) {
 }
 
 test.each([
-  ["continues a store that opens", undefined, "auto", true],
-  ["starts over, with a warning, if the store is damaged", new ExplainedError("damaged"), "auto", false],
-  ["starts over if the format has changed", undefined, "off", false],
-])("the start after a killed import %s", async (_, error, valueFiles, isKept) => {
+  ["continues a store that opens", undefined, true],
+  ["starts over, with a warning, if the store is damaged", new ExplainedError("damaged"), false],
+])("the start after a killed import %s", async (_, error, isKept) => {
   const { host, options } = await killedImport(error);
-  await convertFromEtcd({ ...options, valueFiles });
+  await convertFromEtcd(options);
   const { replica } = await host.start();
   expect(await host.disk.exists(`${replica.storeFolder}/part`)).toBe(isKept);
   expect(host.warnings).toEqual(error ? [expect.stringContaining("starts over")] : []);

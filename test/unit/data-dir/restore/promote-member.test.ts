@@ -31,7 +31,6 @@ function newTarget(token) {
   return {
     disk: nodeDisk,
     openStore: openDiskStore,
-    valueFiles: "off",
     folder: dataFolder(join(tempFolder(), "data"), undefined),
     hasSeparateWalFolder: false,
     cluster: { selfName: "m", token, members: [{ name: "m", peerUrls: ["http://m:2380"] }] },
@@ -70,7 +69,7 @@ async function promoteWithLog(...log) {
 
 async function loadAlarms(folder) {
   const machine = new StateMachine(MACHINE_OPTIONS);
-  const store = await openDiskStore(storeFolder(folder, 0), { writesValueFiles: false });
+  const store = await openDiskStore(storeFolder(folder, 0));
   await loadStore(store, machine);
   await store.close();
   return machine.alarms.list(AlarmType.NONE);

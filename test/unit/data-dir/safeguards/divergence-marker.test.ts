@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DataFormat, dataFolder, prepareDataFolder, readFormat } from "../../../../server/data-dir/data-folder.ts";
+import { dataFolder, prepareDataFolder } from "../../../../server/data-dir/data-folder.ts";
 import { DivergenceMarker, hasDivergenceMarker } from "../../../../server/data-dir/safeguards/divergence-marker.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
@@ -12,15 +12,15 @@ test("a divergence that cannot be written is logged, and the next calls record a
   const stateAfterPowerCut = async () => {
     await marker.stop();
     const after = disk.copy().cutPower();
-    return [marker.isFound, await hasDivergenceMarker(after, folder), await readFormat(after, folder)];
+    return [marker.isFound, await hasDivergenceMarker(after, folder)];
   };
   disk.hook = () => Promise.reject(new Error("ENOSPC"));
   marker.record(5);
-  expect(await stateAfterPowerCut()).toEqual([true, false, DataFormat.inline]);
+  expect(await stateAfterPowerCut()).toEqual([true, false]);
   disk.hook = undefined;
   marker.record(5);
-  expect(await stateAfterPowerCut()).toEqual([true, true, DataFormat.standby]);
+  expect(await stateAfterPowerCut()).toEqual([true, true]);
   marker.clear();
-  expect(await stateAfterPowerCut()).toEqual([false, false, DataFormat.standby]);
+  expect(await stateAfterPowerCut()).toEqual([false, false]);
   expect(warnings).toEqual([["failed to record a divergence", { error: "ENOSPC" }]]);
 });

@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRequire } from "node:module";
 import { afterEach, describe, expect, test, vi } from "vitest";
@@ -11,9 +11,8 @@ import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-st
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { damageOf, isUnreadable } from "../../../../server/ports/damage-error.ts";
 import { withRecoveryAdvice } from "../../../../server/host/leveldb/leveldown-damage.ts";
-import { filesEndingWith, flipBit, overwrite } from "../../../support/storage/damaged-files.ts";
+import { flipBit } from "../../../support/storage/damaged-files.ts";
 import { memberStoreOptions } from "../../../support/storage/member-store-options.ts";
-import { rewriteTables } from "../../../support/storage/rewrite-tables.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 const ALL_KEYS: StoreRange = { from: new Uint8Array(), to: undefined };
@@ -213,24 +212,6 @@ describe("a damaged database", () => {
     expect(refusals).toBeGreaterThan(intact.length - 48);
   });
 
-  test("damaged rows that a running store has found are refused even after LevelDB has copied them", async () => {
-    const { folder } = await storeWithLog();
-    const store = await openLeveldownStore(folder);
-    flipBit(folder, ".ldb", "vvvv");
-    const steps = await Array.fromAsync(store.verify({ from: undefined, lastRevision: 0 }));
-    expect(steps.flatMap(({ damage }) => damage)[0]?.reason).toBe("a block does not match its checksum at offset 0");
-    await expect(store.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
-    expect(await store.getMany([text("k40")])).toEqual([text("v".repeat(4000))]);
-    await store.write([put("k20", "overlaps")], { sync: true });
-    await store.close();
-    await rewriteTables(folder);
-    await expect(openLeveldownStore(folder)).rejects.toThrow("does not match its checksum");
-    const member = await openLeveldownStore(folder, memberStoreOptions());
-    await expect(member.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
-    expect(await member.getMany([text("k20")])).toEqual([text("overlaps")]);
-    await member.close();
-  });
-
   test("a defragmentation leaves a damaged table alone, and a pass forgets the damage after a repair", async () => {
     const { folder } = await storeWithLog();
     const store = await openLeveldownStore(folder);
@@ -243,28 +224,7 @@ describe("a damaged database", () => {
     expect(flipBit(folder, ".ldb", "vvvw")).toBe(table);
     expect(await verify()).toEqual([]);
     expect(await store.getMany([text("k10")])).toEqual([text("v".repeat(4000))]);
-    expect(readdirSync(folder).filter((name) => name.includes("damaged"))).toEqual([]);
     await store.close();
-  });
-
-  test("a table that is replaced stays damaged until a start, which also finds further damage in it", async () => {
-    const { folder } = await storeWithLog();
-    const open = () => openLeveldownStore(folder, memberStoreOptions());
-    const store = await open();
-    const verify = () => Array.fromAsync(store.verify({ from: undefined, lastRevision: 0 }));
-    const table = must(filesEndingWith(folder, ".ldb")[0]);
-    writeFileSync(`${table}.copy`, readFileSync(table));
-    flipBit(folder, ".ldb", "vvvv");
-    await verify();
-    renameSync(`${table}.copy`, table);
-    await verify();
-    await expect(store.getMany([text("k10")])).rejects.toThrow("does not match its checksum");
-    await store.close();
-    overwrite(table, 39 * 4000 + 2000, text("w"));
-    const restarted = await open();
-    expect(await restarted.getMany([text("k10")])).toEqual([text("v".repeat(4000))]);
-    await expect(restarted.getMany([text("k49")])).rejects.toThrow("does not match its checksum");
-    await restarted.close();
   });
 
   test.each([

@@ -20,8 +20,7 @@ import { filesEndingWith, overwrite } from "../../../support/storage/damaged-fil
 const AGED_BYTES = MAX_UNTRIMMED_BYTES + 1;
 const ALL_KEYS = { from: new Uint8Array(), to: undefined };
 const put = (key: string, value: string) => ({ key: Buffer.from(key), value: Buffer.from(value) });
-const prepare = (folder: string) =>
-  prepareFiles(folder, { maxCheckedBytes: 0, acceptsRecordedDamage: false, logger: undefined });
+const prepare = (folder: string) => prepareFiles(folder, async () => undefined, undefined);
 
 /** Creates a store with tables on two levels, a compaction pointer, and a row that is only in the log. */
 async function createStore(): Promise<string> {

@@ -91,7 +91,7 @@ describe("a received snapshot", () => {
     const stores = createStores(disk);
     closed = stores.closed;
     const { machine } = new TestMachine();
-    const path = "/data/member/store-0";
+    const path = "/data/member/snap/db/store-0";
     replica = { machine, store: await stores.open(path), storeFolder: path, confState };
     pins = new Pins();
     stats = new NodeStats();
@@ -149,7 +149,7 @@ describe("a received snapshot", () => {
     expect(replica.machine.consistentIndex).toBe(index);
     await new Promise(setImmediate);
     expect(closed).toHaveLength(2);
-    expect((await disk.list("/data/member")).filter((name) => name.startsWith("store-"))).toEqual([
+    expect((await disk.list("/data/member/snap/db")).filter((name) => name.startsWith("store-"))).toEqual([
       `store-${index.toString(16).padStart(16, "0")}`,
     ]);
     expect(await disk.list(folder.snapshots)).toEqual(["db"]);
@@ -189,7 +189,7 @@ describe("a received snapshot", () => {
     await install();
     await new Promise(setImmediate);
     expect([replica.machine.mvcc.keyCount, replica.confState]).toEqual([6, confState]);
-    expect((await disk.list("/data/member")).filter((name) => name.startsWith("store-"))).toHaveLength(1);
+    expect((await disk.list("/data/member/snap/db")).filter((name) => name.startsWith("store-"))).toHaveLength(1);
   });
 
   test("replaces the state only after the rename of its store is synced", async () => {
@@ -199,7 +199,7 @@ describe("a received snapshot", () => {
     const syncFolder = vi.spyOn(disk, "syncFolder").mockReturnValue(sync.promise);
     const installed = install();
     for (let i = 0; i < 10; i++) await new Promise(setImmediate);
-    expect([syncFolder.mock.calls, replica.machine === machine]).toEqual([[[folder.member]], true]);
+    expect([syncFolder.mock.calls, replica.machine === machine]).toEqual([[["/data/member/snap/db"]], true]);
     sync.resolve();
     await installed;
     expect(replica.machine).not.toBe(machine);
@@ -259,7 +259,7 @@ describe("a received snapshot", () => {
       await expect(received).rejects.toThrow("the disk is full: free up disk space");
       await expect(received).rejects.toBeInstanceOf(DiskError);
       expect(await disk.list(folder.snapshots)).toEqual(["db"]);
-      expect(replica.storeFolder).toBe("/data/member/store-0");
+      expect(replica.storeFolder).toBe("/data/member/snap/db/store-0");
     },
   );
 

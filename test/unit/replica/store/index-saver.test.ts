@@ -281,7 +281,7 @@ test("saved versions that have since been compacted do not count against the quo
   expect(contents(await loadFromStore(store))).toEqual(contents(member.machine));
 });
 
-test("a start reads the records if the pages of the saved index are known to be damaged", async () => {
+test("a load can do without a saved index whose pages are damaged", async () => {
   const { member, store, clock, flusher, saver } = setUp(1);
   member.put("key", "value");
   saver.saveIfDue();
@@ -297,7 +297,8 @@ test("a start reads the records if the pages of the saved index are known to be 
     return scan(range);
   };
   const machine = new StateMachine(MACHINE_OPTIONS);
-  await loadStore(store, machine);
+  await expect(loadStore(store, new StateMachine(MACHINE_OPTIONS))).rejects.toThrow(DamageError);
+  await loadStore(store, machine, { usesSavedIndex: false });
   expect([machine.mvcc.savedRevision, machine.mvcc.keyCount]).toEqual([0, 1]);
 });
 

@@ -11,7 +11,7 @@ import { bytes } from "../../../../support/clients/etcd-client.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
-const STORE = "member/store-0000000000000000";
+const STORE = "member/snap/db/store-0000000000000000";
 const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "u", backup: "b" });
 
 let cluster: Cluster;
@@ -96,6 +96,6 @@ test("a damaged store fails with VolumeUnreadable and an empty volume with Volum
 
 test("reports data from a newer release as foreign, not as damaged", async () => {
   const folder = copyVolume();
-  writeFileSync(join(folder, "member/format"), "4\n");
+  writeFileSync(join(folder, "member/format"), "5\n");
   expect(await backUp(folder)).toMatchObject({ error: { code: "Foreign" } });
 });

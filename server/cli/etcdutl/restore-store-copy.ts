@@ -1,0 +1,47 @@
+import { basename, join } from "node:path";
+import { storeFolders } from "../../data-dir/data-folder.ts";
+import { scanRows } from "../../data-dir/restore/read-stopped-member.ts";
+import { restoreRows, type RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
+import { ALL_BUCKETS } from "../../backend/buckets.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
+import { rejectMissingLog } from "../../host/leveldb/leveldown-damage.ts";
+import { cloneStore } from "../../host/store/clone-store.ts";
+import { damageOf } from "../../ports/damage-error.ts";
+import { CommandError } from "../command-error.ts";
+import { withScratchFolder } from "./scratch-folder.ts";
+
+/** Returns the stores in a copy of `member/snap/db` or of `member/snap`, oldest first. A data directory has none. */
+export async function findCopiedStores(path: string): Promise<readonly string[]> {
+  const inSnapshots = await storeFolders(nodeDisk, join(path, "db"));
+  return inSnapshots.length > 0 ? inSnapshots : storeFolders(nodeDisk, path);
+}
+
+/**
+ * Restores the last flushed state of a store, as etcd does from a copy of its database. It works on a clone, so the copy
+ * stays unchanged and may be read-only. A member may have changed the files while they were copied. The result is then
+ * a state that the store has had, or an error.
+ */
+export async function restoreStoreCopy(path: string, storeFolder: string, target: RestoreTarget): Promise<void> {
+  try {
+    await rejectMissingLog(storeFolder);
+    await withScratchFolder(target.folder.root, async (scratch) => {
+      const store = await cloneStore(storeFolder, join(scratch, "store"));
+      const scan = store.scan(ALL_BUCKETS);
+      try {
+        await restoreRows(target, scanRows(scan), path);
+      } finally {
+        await scan.close();
+        await store.close();
+      }
+    });
+  } catch (error) {
+    const damage = damageOf(error);
+    if (!damage) throw error;
+    throw new CommandError(
+      `${path} is an incomplete or damaged copy of a store (${basename(damage.file)}: ${damage.reason}). A member may ` +
+        'have changed its files during the copy: restore another copy, and back up with "etcdctl snapshot save FILE"',
+      1,
+      { cause: error },
+    );
+  }
+}

@@ -1,0 +1,68 @@
+import { execFileSync, spawnSync } from "node:child_process";
+import { existsSync, rmSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { filesEndingWith } from "../../support/storage/damaged-files.ts";
+import { startBuiltMember } from "../promises/members.ts";
+import { writeSample } from "../promises/sample-data.ts";
+
+const cut = (file) => truncateSync(file, 100);
+
+function restore(source, ...flags) {
+  const folder = tempFolder();
+  const args = ["snapshot", "restore", source, `--data-dir=${join(folder, "data")}`, ...flags];
+  return { folder, ...spawnSync(join(repositoryRoot, "dist/bin/etcdutl"), args, { encoding: "utf8" }) };
+}
+
+/** Returns a stopped member whose store has a table, a log and a value file. */
+async function stoppedMember() {
+  const folder = tempFolder();
+  const first = await startBuiltMember(repositoryRoot, folder, "--bcrypt-cost=4");
+  await writeSample(first.client, "first");
+  await first.stop();
+  const member = await startBuiltMember(repositoryRoot, folder, "--bcrypt-cost=4");
+  await writeSample(member.client, "second");
+  const { hash } = await member.client.hashKv(0n);
+  await member.stop();
+  return { dataDir: member.dataDir, hash };
+}
+
+test("the backup scripts of etcd copy the store, which restores with --skip-hash-check and stays unchanged", async () => {
+  const { dataDir, hash } = await stoppedMember();
+  const backup = tempFolder();
+  execFileSync("cp", ["-a", join(dataDir, "member/snap/db"), join(backup, "snapshot.db")]);
+  execFileSync("tar", ["-cf", join(backup, "snap.tar"), "-C", join(dataDir, "member"), "snap"]);
+  execFileSync("tar", ["-xf", join(backup, "snap.tar"), "-C", backup]);
+  const archive = () => execFileSync("tar", ["-c", "-C", backup, "snapshot.db", "snap"], { maxBuffer: 1 << 28 });
+  const before = archive();
+  expect(restore(join(backup, "snapshot.db")).stderr).toContain("snapshot missing hash but --skip-hash-check=false");
+  for (const source of ["snapshot.db", "snap/db", "snap"]) {
+    const { folder, status, stderr } = restore(join(backup, source), "--skip-hash-check");
+    expect(status, stderr).toBe(0);
+    const member = await startBuiltMember(repositoryRoot, folder);
+    expect(await member.client.hashKv(0n)).toMatchObject({ hash });
+    await member.stop();
+  }
+  expect(archive().equals(before)).toBe(true);
+});
+
+test("a torn copy is refused, and leaves no data directory", async () => {
+  const { dataDir } = await stoppedMember();
+  for (const [suffix, tear] of [
+    [".ldb", rmSync],
+    [".ldb", cut],
+    [".log", rmSync],
+    [".val", rmSync],
+    [".val", cut],
+    ["CURRENT", rmSync],
+  ]) {
+    const copy = join(tempFolder(), "db");
+    execFileSync("cp", ["-a", join(dataDir, "member/snap/db"), copy]);
+    tear(filesEndingWith(copy, suffix)[0]);
+    const { folder, status, stderr } = restore(copy, "--skip-hash-check");
+    expect([status, existsSync(join(folder, "data"))], suffix).toEqual([1, false]);
+    expect(stderr).toContain("is an incomplete or damaged copy of a store");
+  }
+});

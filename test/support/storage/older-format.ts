@@ -1,0 +1,15 @@
+import { basename, join } from "node:path";
+import { must } from "../../../server/base/assert.ts";
+import { newestStoreFolder, type DataFolder } from "../../../server/data-dir/data-folder.ts";
+import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
+import type { Disk } from "../../../server/ports/disk.ts";
+
+/** Gives a stopped member's files the places and the format file of an older format. Returns the store's path. */
+export async function toOlderFormat(disk: Disk, folder: DataFolder, format: number): Promise<string> {
+  const store = must(await newestStoreFolder(disk, folder));
+  const path = join(folder.member, basename(store));
+  await disk.rename(store, path);
+  await disk.syncFolder(folder.stores);
+  await writeDurableFile(disk, join(folder.member, "format"), `${String(format)}\n`);
+  return path;
+}

@@ -1,0 +1,179 @@
+import { describe, expect, test } from "vitest";
+import { bucketKey, bucketRange } from "../../../server/backend/buckets.ts";
+import { byteString, bytesOf } from "../../../server/base/byte-string.ts";
+import { combineCrc32c, crc32c } from "../../../server/base/crc32c.ts";
+import { seededRandom } from "../../../server/base/prng.ts";
+import { storedChecksum, withChecksum } from "../../../server/checksums/row-checksum.ts";
+import { readGroups } from "../../../server/checksums/row-groups.ts";
+import { DamageError } from "../../../server/ports/damage-error.ts";
+import { TEST_SEED } from "../../support/harness/test-seed.ts";
+import { MemoryStore } from "../../support/storage/memory-store.ts";
+import { EVERYTHING, openChecked, recordKey, rowsOf, Workload } from "./checked-store.ts";
+
+const RUNS = Array.from({ length: 150 }, (_, run) => TEST_SEED * 1000 + run);
+const SYNC = { sync: true };
+const accept = async () => undefined;
+
+async function expectSameRows(store, work) {
+  const keys = [...work.keys].map(bytesOf);
+  expect(await rowsOf(store)).toEqual(await rowsOf(work.model));
+  expect(await store.getMany(keys)).toEqual(await work.model.getMany(keys));
+  const [from, to] = [work.pick(keys), work.pick(keys)].toSorted((a, b) => Buffer.compare(a, b));
+  expect(await rowsOf(store, { from, to })).toEqual(await rowsOf(work.model, { from, to }));
+}
+
+async function filled(records) {
+  const [stored, findings] = [new MemoryStore(), []];
+  const store = await openChecked(stored, true, findings);
+  const operations = Array.from({ length: records }, (_, at) => ({ key: recordKey(at + 2), value: bytesOf(`v${at}`) }));
+  await store.write(operations, SYNC);
+  return { stored, store, findings };
+}
+
+test(`an intact store returns what was written, through restarts and a migration (seed ${TEST_SEED})`, async () => {
+  for (const seed of RUNS) {
+    const random = seededRandom(seed);
+    const [work, stored] = [new Workload(random), new MemoryStore()];
+    const oldBatches = work.pick([0, 3, 15]);
+    for (let count = 0; count < oldBatches; count++) await work.write(stored);
+    let store = await openChecked(stored, oldBatches === 0);
+    const migrate = () => (store.hasUncheckedRows ? store.migrateNextRows(accept) : undefined);
+    for (let count = 0; count < 25; count++) {
+      const before = await rowsOf(work.model);
+      const scan = store.scan(EVERYTHING);
+      await work.write(store);
+      await Promise.all([migrate(), expectSameRows(store, work)]);
+      expect(await rowsOf({ scan: () => scan }), `seed ${seed}`).toEqual(before);
+      if (random.below(5) === 0) store = await openChecked(stored);
+    }
+    while (store.hasUncheckedRows) await migrate();
+    await expectSameRows(await openChecked(stored), work);
+  }
+});
+
+test(`no damage to the stored rows gives a wrong result, whatever is written afterwards (seed ${TEST_SEED})`, async () => {
+  const noticed = new Set();
+  for (const seed of RUNS) {
+    const random = seededRandom(seed);
+    const [work, stored] = [new Workload(random), new MemoryStore()];
+    let store = await openChecked(stored);
+    const past = [];
+    for (let count = 0; count < 15; count++) {
+      await work.write(store);
+      past.push(await rowsOf(stored));
+    }
+    const [key, value] = work.pick(past.at(-1)).map(bytesOf);
+    const flip = (bytes) =>
+      bytes.map((byte, at) => (at === seed % bytes.length ? byte ^ (1 << random.below(8)) : byte));
+    const older = work.pick(past).map(([name, row]) => ({ key: bytesOf(name), value: bytesOf(row) }));
+    // A record never changes, so an older row of one would only point to another copy of it.
+    const isHarmless = new Set(past.at(-1).flatMap(([name]) => (name.startsWith("\x15") ? [name] : [])));
+    const outdated = older.filter((row) => !isHarmless.has(byteString(row.key)));
+    const [kind, damage] = work.pick(
+      Object.entries({
+        value: [{ key, value: flip(value) }],
+        key: [{ key }, { key: flip(key), value }],
+        hidden: [{ key }],
+        outdated: [work.pick(outdated)],
+        "all outdated": outdated.filter((row) => row.key[0] !== 0xfe),
+      }),
+    );
+    await stored.write(damage, SYNC);
+    const rightOrDamaged = (read, expected) =>
+      read.then(
+        (result) => expect(result, `seed ${seed}, ${kind}`).toEqual(expected),
+        (error) => {
+          expect(error).toBeInstanceOf(DamageError);
+          noticed.add(kind);
+        },
+      );
+    for (let round = 0; round < 3 && store; round++) {
+      const rows = await rowsOf(work.model);
+      await rightOrDamaged(rowsOf(store), rows);
+      for (const [name, row] of rows) {
+        const range = { from: bytesOf(name), to: bytesOf(`${name[0]}\xff`) };
+        await rightOrDamaged(store.getMany([range.from]), [bytesOf(row)]);
+        await rightOrDamaged(rowsOf(store, range), await rowsOf(work.model, range));
+      }
+      await work.write(store);
+      if (round === 1)
+        store = await openChecked(stored).catch((error) => {
+          expect(error).toBeInstanceOf(DamageError);
+        });
+    }
+  }
+  expect(noticed.size).toBe(5);
+});
+
+describe("a scan", () => {
+  test("returns no record of a group that lacks one, and continues behind it after a rewind", async () => {
+    const { stored, store, findings } = await filled(15);
+    await stored.write([{ key: recordKey(11), value: undefined }], SYNC);
+    const scan = store.scan(bucketRange("key"));
+    expect((await scan.next(Infinity)).map(([key]) => key)).toEqual([2, 3, 4, 5, 6].map((main) => recordKey(main)));
+    await expect(scan.next(Infinity)).rejects.toThrow("rows do not match their digest");
+    scan.rewind(recordKey(12));
+    expect(await scan.next(Infinity)).toHaveLength(5);
+    expect(findings).toEqual([{ file: "/store", reason: expect.any(String) }]);
+  });
+
+  test("returns the records before a changed one, and names its revision", async () => {
+    const { stored, store } = await filled(5);
+    await stored.write([{ key: recordKey(4), value: bytesOf("changed") }], SYNC);
+    const scan = store.scan(bucketRange("key"));
+    expect(await scan.next(Infinity)).toHaveLength(2);
+    await expect(scan.next(Infinity)).rejects.toMatchObject({ damage: { revision: 4 } });
+    expect(await rowsOf(store, { from: recordKey(5), to: undefined })).toHaveLength(2);
+  });
+
+  test("of the records after known damage does not depend on the damaged group", async () => {
+    const { stored, store } = await filled(3);
+    await stored.write([{ key: recordKey(3), value: undefined }], SYNC);
+    await expect(store.getMany([recordKey(3)])).rejects.toThrow(DamageError);
+    const later = { from: recordKey(5), to: undefined };
+    expect(await rowsOf(store, later)).toEqual([]);
+    await store.write([{ key: recordKey(5), value: bytesOf("new") }], SYNC);
+    expect(await rowsOf(await openChecked(stored), later)).toHaveLength(1);
+  });
+});
+
+test("the deletion of a hidden record, and a write over a changed row, end their damage", async () => {
+  const { stored, store } = await filled(3);
+  const user = bucketKey("authUsers", bytesOf("alice"));
+  await store.write([{ key: user, value: bytesOf("old") }], SYNC);
+  const [row] = await stored.getMany([user]);
+  await stored.write([{ key: recordKey(3) }, { key: user, value: row.with(0, 0) }], SYNC);
+  await expect(store.getMany([user])).rejects.toThrow(DamageError);
+  await store.write(
+    [
+      { key: recordKey(3), isStored: true },
+      { key: user, value: bytesOf("new") },
+    ],
+    SYNC,
+  );
+  expect(await rowsOf(store)).toHaveLength(3);
+});
+
+test("the number of groups follows the number of records", async () => {
+  const { stored, store } = await filled(500);
+  const countGroups = async () => (await readGroups(stored, "/store")).list.length;
+  expect(await countGroups()).toBe(13 + 100);
+  const deleted = Array.from({ length: 500 }, (_, at) => at + 2).filter((main) => main % 50 !== 0);
+  for (const main of deleted) await store.write([{ key: recordKey(main), isStored: true }], SYNC);
+  expect(await countGroups()).toBeLessThanOrEqual(13 + 3);
+});
+
+test("a migration changes nothing if the verification of its rows rejects", async () => {
+  const stored = new MemoryStore();
+  await stored.write([{ key: bucketKey("private", bytesOf("a")), value: bytesOf("wrong") }], SYNC);
+  const store = await openChecked(stored, false);
+  const before = await rowsOf(stored);
+  await expect(store.migrateNextRows(() => Promise.reject(new Error("damaged")))).rejects.toThrow("damaged");
+  expect(await rowsOf(stored)).toEqual(before);
+});
+
+test("HashKV can be combined from a record's checksum", () => {
+  const [key, value] = [recordKey(7), bytesOf("record")];
+  const combined = combineCrc32c(99, storedChecksum(withChecksum(key, value)) ^ key[0], key.length - 1 + value.length);
+  expect(combined).toBe(crc32c(value, crc32c(key.subarray(1), 99)));
+});
