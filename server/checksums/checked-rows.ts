@@ -17,6 +17,9 @@ import { Pins } from "../base/pins.ts";
 import { LargeMap } from "../base/large-map.ts";
 import { lowerBound } from "../base/sorted-array.ts";
 
+/** A lookup of this many keys goes to the store below in two halves, so that one is read while the other is verified. */
+const MIN_SPLIT_KEYS = 256;
+
 const RECORDS = bucketRange("key");
 const OTHER_ROWS: readonly StoreRange[] = [
   { from: Uint8Array.of(), to: RECORDS.from },
@@ -78,6 +81,13 @@ export class CheckedRows implements RowStore {
   }
 
   async getMany(keys: readonly Uint8Array[], options?: LookupOptions): Promise<readonly (Uint8Array | undefined)[]> {
+    if (keys.length < MIN_SPLIT_KEYS) return this.#lookUp(keys, options);
+    const halves = [keys.slice(0, keys.length >> 1), keys.slice(keys.length >> 1)];
+    const [first = [], second = []] = await Promise.all(halves.map((half) => this.#lookUp(half, options)));
+    return first.concat(second);
+  }
+
+  async #lookUp(keys: readonly Uint8Array[], options?: LookupOptions): Promise<readonly (Uint8Array | undefined)[]> {
     const groups = this.#groups;
     const rows = await this.#rows.getMany(keys);
     const unproven: ByteString[] = [];
@@ -91,7 +101,7 @@ export class CheckedRows implements RowStore {
     if (!groups.isComplete && keys.some((key) => isChecked(groups, key) !== isChecked(latest, key))) {
       // The migration may have added checksums to these rows before the lookup.
       await this.#commit?.ended;
-      return this.getMany(keys, options);
+      return this.#lookUp(keys, options);
     }
     if (unproven.length === 0) return values;
     const found = await this.#findByScans(unproven);
