@@ -65,6 +65,12 @@ export const SERVER_STEPS: readonly Step[] = [
     withRandomSeed(withEnv("KVORUM_DAMAGE_RUNS=600", testFiles("random-damage"))),
   ),
   step(
+    "store-copy",
+    "A copy of a busy member's store restores, or is refused",
+    ["Linux"],
+    suite("store-copy/store-copy"),
+  ),
+  step(
     "catch-up",
     "A follower installs a snapshot under writes",
     ["Linux"],
