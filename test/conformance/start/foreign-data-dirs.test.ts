@@ -7,6 +7,9 @@ import { etcdBinary, startEtcd, startKvorum } from "../../support/members/etcd-b
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/members/refused-start.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
+import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
+import { toOlderFormat } from "../../support/storage/older-format.ts";
 
 const GET_KEY_ARGS = ["get", "key", "--print-value-only"];
 
@@ -45,6 +48,7 @@ test("Kvorum rejects a data directory from an older Kvorum release after etcd ha
   first.etcdctl("snapshot", "save", file);
   const dataDir = restoreToNewDir(file);
   // Simulate an older Kvorum release, which did not create this directory.
+  await toOlderFormat(nodeDisk, dataFolder(dataDir, undefined), 1);
   rmSync(join(dataDir, "member/snap/db"), { recursive: true });
   const etcd = await startEtcd(dataDir);
   etcd.etcdctl("put", "key", "theirs");
