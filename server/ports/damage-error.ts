@@ -60,6 +60,11 @@ export function failAsDamaged(error: unknown): never {
   throw isUnreadable(error) ? new DomainError("damaged") : error;
 }
 
+/** Returns a finding for a reader that may not know the names of keys. */
+export function withoutKey(damage: Damage): Damage {
+  return { ...damage, key: undefined };
+}
+
 /** Formats a key for a report. Backslashes, quotes and bytes outside printable ASCII appear as `\xNN`. */
 export function printableKey(key: ByteString, maxBytes = MAX_KEY_BYTES): string {
   return key.slice(0, maxBytes).replaceAll(/[^ -~]|["\\]/g, escapeByte) + (key.length > maxBytes ? "..." : "");

@@ -12,6 +12,8 @@ const MAX_READ_BYTES = 1024 * 1024;
 export interface SimpleRequest {
   readonly method: string;
   readonly path: string;
+  /** Whether the request came over TLS. */
+  readonly isEncrypted: boolean;
   /** The request body, or undefined if it was longer than `MAX_BODY_BYTES`. */
   readonly body: string | undefined;
 }
@@ -32,7 +34,8 @@ export function httpHandler(handler: SimpleHandler, needsBody: (path: string) =>
   return async (request, response) => {
     const [path = ""] = (request.url ?? "").split("?");
     const content = needsBody(path) ? await readBody(request) : { body: "" };
-    if (content) send(request, response, await handler({ method: request.method ?? "", path, ...content }));
+    const head = { method: request.method ?? "", path, isEncrypted: "encrypted" in request.socket };
+    if (content) send(request, response, await handler({ ...head, ...content }));
   };
 }
 

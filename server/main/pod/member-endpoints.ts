@@ -1,5 +1,6 @@
 import { KVORUM_VERSION } from "../../base/versions.ts";
 import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "../../data-dir/permits/permit.ts";
+import { withoutKey } from "../../ports/damage-error.ts";
 import type { PeerHandler } from "../../transport/peer-http.ts";
 import { versionJson } from "../../transport/peer-json.ts";
 import type { IdentityResponse } from "./phase.ts";
@@ -64,7 +65,7 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
   return async (request) => {
     switch (request.path) {
       case IDENTITY_PATH:
-        return checkMethod(request, "GET") ?? json(200, endpoints.identity());
+        return checkMethod(request, "GET") ?? handleIdentity(endpoints, request);
       case PERMIT_PATH:
         return checkMethod(request, "POST") ?? handlePermit(endpoints, request);
       case VERIFY_PATH:
@@ -92,6 +93,12 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
         };
     }
   };
+}
+
+/** A caller without TLS has no certificate, so it does not get the names of damaged keys. */
+function handleIdentity(endpoints: MemberEndpoints, { isEncrypted }: SimpleRequest): SimpleResponse {
+  const identity = endpoints.identity();
+  return json(200, isEncrypted ? identity : { ...identity, damage: identity.damage?.map(withoutKey) });
 }
 
 async function handlePermit({ isSigned, offer }: MemberEndpoints, { body }: SimpleRequest): Promise<SimpleResponse> {

@@ -21,7 +21,7 @@ import {
   type VolumeContents,
   type VolumeState,
 } from "../../data-dir/permits/volume-verdict.ts";
-import { DamageError, damageOf, type Damage } from "../../ports/damage-error.ts";
+import { DamageError, damageOf, withoutKey, type Damage } from "../../ports/damage-error.ts";
 import type { DiskLock } from "../../ports/disk.ts";
 import type { PodAddresses } from "../../transport/pod-addresses.ts";
 import type { ClientHttp } from "../listeners/client-http.ts";
@@ -237,7 +237,8 @@ export class MemberRun {
     this.#phase = { kind: "starting", owner, message: "the member is starting" };
     await this.#promotion.discard();
     const damage = owner.state === "started" ? await takeReasonToHold(this.#folder) : undefined;
-    if (damage) return this.#refuse(owner, new DamageError("read", damage), damage);
+    // Any caller can read the message, for example from a probe.
+    if (damage) return this.#refuse(owner, new DamageError("read", withoutKey(damage)), damage);
     for (;;) {
       const outcome = await this.#tryStart(owner);
       if (outcome === "damaged") return;

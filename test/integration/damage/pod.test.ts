@@ -57,9 +57,10 @@ test.concurrent(
     expect((await verify(pod, "first")).verification).toEqual(clean.verification);
     expect(await verify(pod, "second")).toMatchObject({
       phase: "Running",
-      damage: [{ file, key: "large", revision: 2 }],
+      damage: [{ file, revision: 2 }],
       verification: { request: "second", state: "Damaged" },
     });
+    expect(JSON.stringify(await pod.identity())).not.toContain("large");
 
     await pod.server.logged("saved the key index");
     await pod.server.kill();
@@ -113,7 +114,12 @@ async function podThatCannotApply(context: TestContext): Promise<Pod> {
 
 test.concurrent("a pod reports the damage that ended its last process, until the file is repaired", async (context) => {
   const pod = await podThatCannotApply(context);
-  expect((await refusal(await pod.start())).damage).toMatchObject([{ key: "large", revision: 2 }]);
+  const refused = await refusal(await pod.start());
+  expect(refused.damage).toMatchObject([{ revision: 2 }]);
+  const peerResponse = await fetch(`${pod.server.listenPeerUrl}/members`);
+  const probes = [await pod.probe("/health"), await pod.probe("/readyz?verbose", "health")];
+  expect(JSON.stringify([refused, await peerResponse.text(), probes])).not.toContain("large");
+  await pod.server.logged('"key":"large"');
   flipBit(pod.server.dataDir, ".val", "large valud");
   await waitUntil("the finding is withdrawn", async () => (await pod.identity()).damage?.length === 0);
   await pod.server.kill();

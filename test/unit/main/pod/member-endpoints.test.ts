@@ -1,6 +1,6 @@
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
-import { onTestFinished, describe, expect, test } from "vitest";
+import { onTestFinished, describe, expect, test, vi } from "vitest";
 import {
   memberEndpointHandler,
   memberPeerHandler,
@@ -57,6 +57,17 @@ describe("the peer port of a supervised member", () => {
   test("reports the pod's identity", async () => {
     const { status, text } = await send(`${await serve()}/kvorum/v1/identity`);
     expect([status, JSON.parse(text)]).toEqual([200, IDENTITY]);
+  });
+
+  test.each([true, false])("names damaged keys only over TLS: %s", async (isEncrypted) => {
+    const finding = { file: "000001.val", reason: "corrupt", revision: 2 };
+    const identity = () => ({ ...IDENTITY, damage: [{ ...finding, key: "secret" }] });
+    const socket = isEncrypted ? { encrypted: true } : {};
+    const response = { writeHead: () => response, end: vi.fn<(body: string) => void>() };
+    const handler = memberPeerHandler(memberEndpointHandler({ identity } as never), () => undefined);
+    await handler({ method: "GET", url: "/kvorum/v1/identity", complete: true, socket } as never, response as never);
+    const damage = [isEncrypted ? { ...finding, key: "secret" } : finding];
+    expect(JSON.parse(response.end.mock.calls[0]![0])).toEqual({ ...IDENTITY, damage });
   });
 
   test("reports the address of the operator, but not that of a peer", async () => {
