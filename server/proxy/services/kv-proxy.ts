@@ -36,12 +36,12 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
   };
   const service: Implementation<typeof KV> = {
     async range(request, call) {
-      const caller = callerToken(call);
+      if (!mayCache(call)) return kv.range(request, call);
       if (request.serializable) {
-        const cached = countCacheLookup(() => cache.get(request, caller), counts);
+        const cached = countCacheLookup(() => cache.get(request), counts);
         if (cached) return cached;
       }
-      const pending = cache.begin(request, caller);
+      const pending = cache.begin(request);
       try {
         const response = await kv.range(request, call);
         pending.store(response);
@@ -61,7 +61,7 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
     async txn(request, call) {
       // A comparison may reveal that a cached key is stale, so invalidate the compared keys to be safe.
       for (const compare of request.compare) cache.invalidate(compare);
-      const reads = new TxnReads(cache, request, callerToken(call));
+      const reads = new TxnReads(cache, request, mayCache(call));
       try {
         const response = await withInvalidation(cache, changedByTxn(request), () => kv.txn(request, call));
         reads.store(response);
@@ -79,8 +79,9 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
   return { service, counts };
 }
 
-function callerToken(call: Origin): string {
-  return tokenOf(call) ?? "";
+/** Only the cluster knows whether a token's user may still read the keys. */
+function mayCache(call: Origin): boolean {
+  return tokenOf(call) === undefined;
 }
 
 /** Runs a cache lookup and counts it as a hit or a miss. A `compacted` error from the cache counts as a hit. */
@@ -121,10 +122,10 @@ class TxnReads {
   readonly #success: readonly (PendingRange | undefined)[];
   readonly #failure: readonly (PendingRange | undefined)[];
 
-  constructor(cache: RangeCache, request: TxnRequest, caller: string) {
-    const isReadOnly = changedByTxn(request).length === 0;
+  constructor(cache: RangeCache, request: TxnRequest, isCacheable: boolean) {
+    const shouldCache = isCacheable && changedByTxn(request).length === 0;
     const begin = ({ request: operation }: RequestOp): PendingRange | undefined =>
-      isReadOnly && operation.case === "requestRange" ? cache.begin(operation.value, caller) : undefined;
+      shouldCache && operation.case === "requestRange" ? cache.begin(operation.value) : undefined;
     this.#success = request.success.map(begin);
     this.#failure = request.failure.map(begin);
   }

@@ -28,8 +28,7 @@ export interface PendingRange {
  * Caches range responses for serializable reads. Writes through this proxy invalidate the affected entries. As in
  * etcd's proxy, writes that bypass it are not detected.
  *
- * Unlike etcd's proxy, this cache returns a response only to the caller that first received it (`caller` is the token).
- * It also does not store a response whose keys were written while the request was in flight.
+ * Unlike etcd's proxy, this cache does not store a response whose keys were written while the request was in flight.
  */
 export class RangeCache {
   readonly #entries = new Map<string, Entry>();
@@ -49,8 +48,8 @@ export class RangeCache {
    * Returns the cached response, or undefined on a miss. Throws a `compacted` error for a compacted revision, as the
    * cluster would.
    */
-  get(request: RangeRequest, caller: string): RangeResponse | undefined {
-    const id = cacheKey(request, caller);
+  get(request: RangeRequest): RangeResponse | undefined {
+    const id = cacheKey(request);
     if (request.revision > 0n && request.revision < this.#compactedRevision) {
       this.#entries.delete(id);
       throw new DomainError("compacted");
@@ -64,13 +63,13 @@ export class RangeCache {
   }
 
   /** Starts tracking a range request that is about to be sent to the cluster. */
-  begin(request: RangeRequest, caller: string): PendingRange {
+  begin(request: RangeRequest): PendingRange {
     const pending = { ...spanOf(request), isStale: false };
     this.#pending.add(pending);
     return {
       store: (response) => {
         this.#pending.delete(pending);
-        if (!pending.isStale) this.#add(request, caller, response);
+        if (!pending.isStale) this.#add(request, response);
       },
       discard: () => {
         this.#pending.delete(pending);
@@ -91,10 +90,10 @@ export class RangeCache {
     if (revision > this.#compactedRevision) this.#compactedRevision = revision;
   }
 
-  #add(request: RangeRequest, caller: string, response: RangeResponse): void {
+  #add(request: RangeRequest, response: RangeResponse): void {
     const hasFixedRevision = request.revision !== 0n;
     if (hasFixedRevision && request.revision <= this.#compactedRevision) return;
-    const id = cacheKey(request, caller);
+    const id = cacheKey(request);
     this.#entries.delete(id);
     this.#entries.set(id, { ...spanOf(request), response, hasFixedRevision });
     if (this.#entries.size <= this.#maxEntries) return;
@@ -106,9 +105,9 @@ export class RangeCache {
 }
 
 /**
- * Returns the cache key for a request and its caller. The key ignores the `serializable` flag, so that the response to
+ * Returns the cache key for a request. The key ignores the `serializable` flag, so that the response to
  * a linearizable read can also serve a serializable read.
  */
-function cacheKey(request: RangeRequest, caller: string): string {
-  return `${caller}\n${byteString(toBinary(RangeRequestSchema, { ...request, serializable: true }))}`;
+function cacheKey(request: RangeRequest): string {
+  return byteString(toBinary(RangeRequestSchema, { ...request, serializable: true }));
 }

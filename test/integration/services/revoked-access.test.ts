@@ -160,6 +160,17 @@ describe.each(["a member", "the gRPC proxy"])("through %s", (route) => {
       .toMatchObject({ observed: ["first", "ended"], renewals: ["600", DENIED], watched: [CANCELED] });
   });
 
+  test("a serializable read is not repeated for a deleted user", async () => {
+    const member = await startMember();
+    const [client, alice] = [await clientOf(member), await member.logIn("alice")];
+    const request = { ...under("a"), serializable: true };
+    await client.kv.range(request, alice);
+    await client.kv.txn({ success: [{ request: { case: "requestRange", value: request } }] }, alice);
+    await member.root.auth.userDelete({ name: "alice" });
+    await expect(client.kv.range(request, alice)).rejects.toThrow("revision of auth store is old");
+    await expect(client.kv.range(request)).rejects.toThrow("user name is empty");
+  });
+
   test.each(["the token expires", "another user changes"])("no call ends when %s", async (event) => {
     const member = await startMember(event === "the token expires" ? { tokenTtl: "5s" } : {});
     const client = await clientOf(member);

@@ -12,22 +12,21 @@ const rangeResponse = (count: bigint) => create(RangeResponseSchema, { count });
 
 function cacheWith(...requests: readonly RangeRequest[]): RangeCache {
   const cache = new RangeCache();
-  for (const request of requests) cache.begin(request, "").store(rangeResponse(1n));
+  for (const request of requests) cache.begin(request).store(rangeResponse(1n));
   return cache;
 }
 
 test("serves a serializable read from the cached result of the same linearizable read", () => {
   const cache = new RangeCache();
-  cache.begin(rangeRequest("a", "", { serializable: false }), "").store(rangeResponse(7n));
-  expect(cache.get(rangeRequest("a"), "")?.count).toBe(7n);
+  cache.begin(rangeRequest("a", "", { serializable: false })).store(rangeResponse(7n));
+  expect(cache.get(rangeRequest("a"))?.count).toBe(7n);
 });
 
-test("serves a cached response only to the same caller and for the same request", () => {
+test("serves a cached response only for the same request", () => {
   const cache = new RangeCache();
-  cache.begin(rangeRequest("a"), "alice").store(rangeResponse(1n));
-  expect(cache.get(rangeRequest("a"), "alice")?.count).toBe(1n);
-  expect(cache.get(rangeRequest("a"), "bob")).toBeUndefined();
-  expect(cache.get(rangeRequest("a", "", { keysOnly: true }), "alice")).toBeUndefined();
+  cache.begin(rangeRequest("a")).store(rangeResponse(1n));
+  expect(cache.get(rangeRequest("a"))?.count).toBe(1n);
+  expect(cache.get(rangeRequest("a", "", { keysOnly: true }))).toBeUndefined();
 });
 
 test.each([
@@ -44,38 +43,38 @@ test.each([
 ])("invalidates only overlapping entries on a write to %s", (_label, request, changed, isInvalidated) => {
   const cache = cacheWith(request);
   cache.invalidate(changed);
-  expect(cache.get(request, "") === undefined).toBe(isInvalidated);
+  expect(cache.get(request) === undefined).toBe(isInvalidated);
 });
 
 test("keeps a read at a fixed revision despite writes, until that revision is compacted", () => {
   const fixedRevisionRead = rangeRequest("a", "", { revision: 5n });
   const cache = cacheWith(fixedRevisionRead);
   cache.invalidate(keys("a"));
-  expect(cache.get(fixedRevisionRead, "")?.count).toBe(1n);
+  expect(cache.get(fixedRevisionRead)?.count).toBe(1n);
   cache.compact(5n);
-  expect(cache.get(fixedRevisionRead, "")?.count).toBe(1n);
+  expect(cache.get(fixedRevisionRead)?.count).toBe(1n);
   cache.compact(6n);
-  expect(() => cache.get(fixedRevisionRead, "")).toThrow(expect.objectContaining({ fault: "compacted" }));
+  expect(() => cache.get(fixedRevisionRead)).toThrow(expect.objectContaining({ fault: "compacted" }));
   expect(cache.size).toBe(0);
 });
 
 test("does not cache a response if its keys changed while the read was in flight", () => {
   const cache = new RangeCache();
-  const stale = cache.begin(rangeRequest("a", "c"), "");
-  const untouched = cache.begin(rangeRequest("x"), "");
+  const stale = cache.begin(rangeRequest("a", "c"));
+  const untouched = cache.begin(rangeRequest("x"));
   cache.invalidate(keys("b"));
   stale.store(rangeResponse(1n));
   untouched.store(rangeResponse(2n));
-  expect(cache.get(rangeRequest("a", "c"), "")).toBeUndefined();
-  expect(cache.get(rangeRequest("x"), "")?.count).toBe(2n);
+  expect(cache.get(rangeRequest("a", "c"))).toBeUndefined();
+  expect(cache.get(rangeRequest("x"))?.count).toBe(2n);
 });
 
 test("evicts the least recently used response", () => {
   const cache = new RangeCache(2);
-  for (const key of ["a", "b"]) cache.begin(rangeRequest(key), "").store(rangeResponse(1n));
-  cache.get(rangeRequest("a"), "");
-  cache.begin(rangeRequest("c"), "").store(rangeResponse(1n));
-  expect(["a", "b", "c"].filter((key) => cache.get(rangeRequest(key), ""))).toEqual(["a", "c"]);
+  for (const key of ["a", "b"]) cache.begin(rangeRequest(key)).store(rangeResponse(1n));
+  cache.get(rangeRequest("a"));
+  cache.begin(rangeRequest("c")).store(rangeResponse(1n));
+  expect(["a", "b", "c"].filter((key) => cache.get(rangeRequest(key)))).toEqual(["a", "c"]);
 });
 
 test("never returns a stale response for any sequence of reads and writes", () => {
@@ -97,9 +96,9 @@ test("never returns a stale response for any sequence of reads and writes", () =
           continue;
         }
         const newest = touched.map((name) => versions.get(name) ?? 0n).reduce((a, b) => (a > b ? a : b), 0n);
-        const cached = cache.get(rangeRequest(first, end), "");
+        const cached = cache.get(rangeRequest(first, end));
         if (cached) expect(cached.count).toBe(newest);
-        else cache.begin(rangeRequest(first, end), "").store(rangeResponse(newest));
+        else cache.begin(rangeRequest(first, end)).store(rangeResponse(newest));
       }
     }),
   );
