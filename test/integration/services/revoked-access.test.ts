@@ -200,19 +200,62 @@ test("a new password ends the renewals of a stream that has the old token", asyn
   await expect.poll(() => calls.renewals).toEqual(["600", "etcdserver: revision of auth store is old"]);
 });
 
-test("the JSON gateway cancels the watch of a deleted user", async () => {
-  const { url, root, logIn, put } = await startMember();
-  const { body } = await fetch(`${url}/v3/watch`, {
+const post = (url: string, path: string, { metadata }: Login, request: object): Promise<Response> =>
+  fetch(`${url}/v3/${path}`, {
     method: "POST",
-    headers: { authorization: (await logIn("alice")).metadata.token },
-    body: JSON.stringify({ create_request: { key: btoa("a/key") } }),
+    headers: { authorization: metadata.token },
+    body: JSON.stringify(request),
   });
-  const seen = collect(body!, (chunk) => [text(chunk)]);
-  await expect.poll(() => seen.join("")).toContain('"created":true');
-  await root.auth.userDelete({ name: "alice" });
-  await put("a/key", "secret");
-  await expect.poll(() => seen.join("")).toContain(DENIED);
-  expect(seen.join("")).not.toContain(btoa("secret"));
+
+describe("through the JSON gateway", () => {
+  test("the watch of a deleted user ends", async () => {
+    const { url, root, logIn, put } = await startMember();
+    const { body } = await post(url, "watch", await logIn("alice"), { create_request: { key: btoa("a/key") } });
+    const seen = collect(body!, (chunk) => [text(chunk)]);
+    await expect.poll(() => seen.join("")).toContain('"created":true');
+    await root.auth.userDelete({ name: "alice" });
+    await put("a/key", "secret");
+    await expect.poll(() => seen.join("")).toContain(DENIED);
+    expect(seen.join("")).not.toContain(btoa("secret"));
+  });
+
+  test.each([
+    ["their own user", "alice", true],
+    ["another user", "bob", false],
+  ])("a lock, a campaign and an observation meet the deletion of %s", async (_, deleted, isEnded) => {
+    const { url, root, logIn } = await startMember();
+    const alice = await logIn("alice");
+    for (const ID of [1n, 2n]) await root.lease.leaseGrant({ ID, TTL: 600n });
+    await root.lock.lock({ name: bytes("a/lock"), lease: 1n });
+    const { leader } = await root.election.campaign({ name: bytes("a/election"), lease: 1n, value: bytes("first") });
+    const name = btoa("a/election");
+    const waiters = [
+      post(url, "lock/lock", alice, { name: btoa("a/lock"), lease: 2 }),
+      post(url, "election/campaign", alice, { name, lease: 2 }),
+    ].map(async (response) => (await response).text());
+    const observed = collect((await post(url, "election/observe", alice, { name })).body!, (chunk) => [text(chunk)]);
+    await expect.poll(async () => (await root.lease.leaseTimeToLive({ ID: 2n, keys: true })).keys).toHaveLength(2);
+    await expect.poll(() => observed.join("")).toContain(btoa("first"));
+    await root.auth.userDelete({ name: deleted });
+    await root.election.proclaim({ leader, value: bytes("second") });
+    await expect.poll(() => observed.join("")).toContain(isEnded ? "ended" : btoa("second"));
+    expect(observed.join("").includes(btoa("second"))).toBe(!isEnded);
+    if (!isEnded) await root.lease.leaseRevoke({ ID: 1n });
+    for (const waiter of waiters) expect(await waiter).toContain(isEnded ? DENIED : '"key":');
+  });
+
+  test.each([
+    ["its own user", "alice", true],
+    ["another user", "bob", false],
+  ])("a snapshot meets the revocation of %s", async (_, name, isEnded) => {
+    const { url, root, logIn, put } = await startMember();
+    for (let index = 0; index < 30; index++) await put(`a/${String(index)}`, "x".repeat(1_000_000));
+    for (const user of ["alice", "bob"]) await root.auth.userGrantRole({ user, role: "root" });
+    const response = await post(url, "maintenance/snapshot", await logIn("alice"), {});
+    await root.auth.userRevokeRole({ name, role: "root" });
+    const lines = await response.text();
+    expect([lines.slice(-200).includes(DENIED), lines.length < 30_000_000]).toEqual([isEnded, isEnded]);
+  });
 });
 
 test("when authentication is enabled, a watch continues only if its client can log in", async () => {
