@@ -68,7 +68,7 @@ export class WatchStream {
   #isCheckingPermissions = false;
   #nextId = 0n;
   #settleClosed: (error?: Error) => void = () => undefined;
-  /** Resolves when the call is canceled. Rejects if the client must log in, or if sending fails because of a bug. */
+  /** Resolves when the call is canceled. Rejects if the client must log in, if its last watcher is revoked, or on a bug. */
   readonly closed: Promise<void>;
 
   constructor(
@@ -252,7 +252,8 @@ export class WatchStream {
     if (queueState.permittedAt === revision) return true;
     const revocation = this.#permissions.findRevocation(queueState.keys);
     if (!revocation) queueState.permittedAt = revision;
-    else if (revocation.fault === "login-needed") {
+    else if (revocation.fault === "login-needed" || this.#isOnlyWatcher(queueState)) {
+      // etcd's Go client reports a stream's status, but drops the reason for which a watcher is canceled.
       this.#settleClosed(revocation);
       this.close();
     } else {
@@ -260,6 +261,10 @@ export class WatchStream {
       this.#endWatcher(queueState, watchRefusalReason(revocation));
     }
     return !revocation;
+  }
+
+  #isOnlyWatcher(queueState: WatcherQueueState): boolean {
+    return this.#watchers.size === 1 && this.#watchers.get(queueState.id)?.queueState === queueState;
   }
 
   /** Runs in time slices. Meanwhile the queue checks each watcher whose events it is about to send. */

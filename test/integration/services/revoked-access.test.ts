@@ -11,7 +11,7 @@ import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 
 const DENIED = "etcdserver: permission denied";
-const CANCELED = `canceled: rpc error: code = PermissionDenied desc = ${DENIED}`;
+const CANCELED: unknown = expect.stringMatching(`^canceled: .*${DENIED}$`);
 const under = (name: string) => ({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`) });
 const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
 
@@ -122,11 +122,12 @@ test.each<[string, (root: Client) => Promise<unknown>]>([
     "the permission is narrowed to writes",
     (root) => root.auth.roleGrantPermission({ name: "alice", perm: { permType: PermissionType.WRITE, ...under("a") } }),
   ],
-])("an idle watch is canceled when %s", async (_, revoke) => {
+])("a stream of idle watches fails when %s", async (_, revoke) => {
   const { root, client, logIn } = await startMember();
-  const seen = await watch(client, await logIn("alice"), "a");
+  const seen = await watch(client, await logIn("alice"), "a", "a");
   await revoke(root);
-  await expect.poll(() => seen).toEqual([CANCELED]);
+  // etcd's Go client reports a stream's status, but not the reason for which a watch is canceled.
+  await expect.poll(() => seen).toEqual([DENIED]);
 });
 
 describe.each(["a member", "the gRPC proxy"])("through %s", (route) => {
@@ -157,7 +158,11 @@ describe.each(["a member", "the gRPC proxy"])("through %s", (route) => {
     await calls.proceed();
     await expect
       .poll(() => calls)
-      .toMatchObject({ observed: ["first", "ended"], renewals: ["600", DENIED], watched: [CANCELED] });
+      .toMatchObject({
+        observed: ["first", "ended"],
+        renewals: ["600", DENIED],
+        watched: [expect.stringContaining(DENIED)],
+      });
   });
 
   test("a serializable read is not repeated for a deleted user", async () => {

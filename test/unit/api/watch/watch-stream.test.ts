@@ -332,9 +332,9 @@ test.each([
 );
 
 test("a revocation drops queued events, and the progress notification that covers them", async () => {
-  const { stream, permissions, sinks, sent, read } = watchedStream({ watchers: 2 });
+  const { stream, permissions, sinks, sent, read } = watchedStream({ watchers: 3 });
   await Promise.resolve();
-  for (const sink of sinks) sink.deliver([EVENT], 2, 2);
+  for (const sink of sinks.slice(0, 2)) sink.deliver([EVENT], 2, 2);
   stream.requestProgress();
   stream.cancel(0n);
   Object.assign(permissions, { revision: 7, findRevocation: () => new DomainError("permission-denied") });
@@ -353,8 +353,8 @@ test("thousands of revoked watchers are canceled over many event-loop iterations
   Object.assign(permissions, { revision: 7, findRevocation: () => new DomainError("permission-denied") });
   stream.onAuthChange();
   expect(state.removed).toBeLessThan(WATCHERS / 4);
+  await expect(stream.closed).rejects.toMatchObject({ fault: "permission-denied" });
   await expect.poll(() => state.removed).toBe(WATCHERS);
-  stream.close();
 });
 
 test("the watchers of a closed stream are removed over many event-loop iterations, and queue no events in the meantime", async () => {
