@@ -71,6 +71,12 @@ export const SERVER_STEPS: readonly Step[] = [
     suite("store-copy/store-copy"),
   ),
   step(
+    "migration",
+    "A migration survives kill -9 and a full disk",
+    ["root", "git"],
+    withRandomSeed(suite("migration/migration")),
+  ),
+  step(
     "catch-up",
     "A follower installs a snapshot under writes",
     ["Linux"],
