@@ -2,7 +2,7 @@ import { DEFAULT_COMPATIBILITY } from "../../../server/base/compatibility.ts";
 import { Consensus } from "../../../server/consensus/consensus.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { NodeId } from "../../../server/base/ids.ts";
-import { dataFolder, readFormat } from "../../../server/data-dir/data-folder.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { LogComponents, NodeConfig } from "../../../server/node/node-options.ts";
@@ -21,6 +21,7 @@ import { diskRangeReader } from "../../support/storage/disk-range-reader.ts";
 import { SimulatedStores } from "./simulated-stores.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 import { withChecksums } from "./simulated-checksums.ts";
+import { hasStandbyMarker } from "../../../server/data-dir/safeguards/standby-marker.ts";
 
 export const TICK_MS = 100;
 export const ELECTION_TICKS = 10;
@@ -149,8 +150,8 @@ export class SimulatedMember {
     );
   }
 
-  readFormat() {
-    return readFormat(this.#disk, dataFolder("/data", undefined));
+  hasStandbyMarker() {
+    return hasStandbyMarker(this.#disk, dataFolder("/data", undefined));
   }
 
   /** Kills the process immediately. Everything that it wrote stays on the disk. */

@@ -37,10 +37,10 @@ test("each number switches once, also after a restart, and both sites take write
   expect(roles(cluster)).toBe("Standby,Standby,Primary,Primary");
 });
 
-test("both sites have format 3 after a power cut", async () => {
+test("both sites know of the standby after a power cut", async () => {
   const { members } = await startSites();
   for (const member of members) member.cutPower();
-  expect(await Promise.all(members.map((member) => member.readFormat()))).toEqual([3, 3, 3, 3]);
+  expect(await Promise.all(members.map((member) => member.hasStandbyMarker()))).toEqual([true, true, true, true]);
 });
 
 test("an idle cluster ends its switchover although the transfer of the leadership fails", async () => {
