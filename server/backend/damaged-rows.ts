@@ -24,6 +24,8 @@ export interface CopiedRows {
   readonly lost: readonly DamagedRows[];
   /** The blocks in which one flipped bit was corrected. */
   readonly corrected: readonly Damage[];
+  /** The bounds of those blocks' tables. A write that met the flipped bit has left a wrong digest there. */
+  readonly correctedTables?: readonly KeyBounds[];
 }
 
 /** Checks whether two bounds have a key in common. */

@@ -12,6 +12,7 @@ export function storeMethods(store: Store): Store {
     sizeOnDisk: () => store.sizeOnDisk(),
     verify: (range) => store.verify(range),
     findLostFiles: () => store.findLostFiles(),
+    hasUncheckedRows: () => store.hasUncheckedRows?.() === true,
     close: () => store.close(),
   };
 }

@@ -93,6 +93,8 @@ export interface ScanOptions {
 
 /** A member's store, which may keep large records in value files beside its rows. */
 export interface Store extends RowStore {
+  /** Checks whether rows of an older format still lack their checksums. */
+  readonly hasUncheckedRows?: () => boolean;
   /** Collects garbage in the value files until `hasFreeSpace(bytes)` holds, or until it can free nothing more. */
   reclaim(bytes: number): Promise<void>;
 }

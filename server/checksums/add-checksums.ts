@@ -1,10 +1,10 @@
-import type { KeyBounds } from "../backend/damaged-rows.ts";
-import type { RowStore, StoreOperation, StoreRow } from "../backend/store.ts";
+import type { StoreOperation, StoreRow } from "../backend/store.ts";
 import { must } from "../base/assert.ts";
 import { byteString, bytesOf } from "../base/byte-string.ts";
 import type { GroupEditor } from "./group-editor.ts";
 import { fingerprint, withChecksum } from "./row-checksum.ts";
-import { groupEnd, type RowGroups } from "./row-groups.ts";
+import { groupEnd } from "./row-groups.ts";
+import { CheckedScan, type CheckedView } from "./checked-scan.ts";
 
 /** The size of one step of a migration. Writes to the store wait for it, and its rows take one event-loop iteration. */
 export const STEP_BYTES = 1024 * 1024;
@@ -14,16 +14,15 @@ export const STEP_BYTES = 1024 * 1024;
  * write may run until that batch is written.
  */
 export async function addChecksums(
-  store: Pick<RowStore, "scan">,
-  { list }: RowGroups,
+  view: CheckedView,
   editor: GroupEditor,
   stepRows: number,
-  verify: (bounds: KeyBounds) => Promise<void>,
 ): Promise<StoreOperation[]> {
+  const { list } = view.groups;
   const position = list.findIndex(({ isChecked }) => !isChecked);
   const { from } = must(list[position], "a migration has rows left");
   const end = groupEnd(list, position);
-  const scan = store.scan({ from: bytesOf(from), to: bytesOf(end) });
+  const scan = new CheckedScan(view, { from: bytesOf(from), to: bytesOf(end) });
   const rows: StoreRow[] = [];
   let isDone = false;
   try {
@@ -37,9 +36,6 @@ export async function addChecksums(
     await scan.close();
   }
   const rest = isDone ? end : `${byteString(must(rows.at(-1))[0])}\0`;
-  // Damage may have changed the last key, so the bounds cannot rely on it alone.
-  const keys = [from, rest, ...rows.map(([key]) => byteString(key))].toSorted();
-  await verify({ first: bytesOf(must(keys[0])), last: bytesOf(must(keys.at(-1))) });
   editor.beginGroup(from);
   const batch = rows.map(([key, value]) => {
     const row = withChecksum(key, value);

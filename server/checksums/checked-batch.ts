@@ -96,9 +96,10 @@ function replacedRows(
   rows: BatchContext["rows"],
   entries: readonly (readonly [ByteString, StoreOperation])[],
 ): Promise<readonly (Uint8Array | undefined)[]> {
-  return rows.getMany(entries.map(([, { key }]) => key)).catch((error: unknown) => {
+  return rows.getMany(entries.map(([, { key }]) => key)).catch(async (error: unknown) => {
     if (!(error instanceof DamageError)) throw error;
-    return [];
+    if (entries.length === 1) return [undefined];
+    return (await Promise.all(entries.map((entry) => replacedRows(rows, [entry])))).flat();
   });
 }
 

@@ -9,7 +9,7 @@ import { DamageError, unlessUnreadable, type Damage } from "../ports/damage-erro
 import { storeClosedError } from "../ports/disk-error.ts";
 import { addChecksums } from "./add-checksums.ts";
 import { checkedBatch } from "./checked-batch.ts";
-import { CheckedScan, WRONG_ROW } from "./checked-scan.ts";
+import { CheckedScan, WRONG_ROW, type CheckedView } from "./checked-scan.ts";
 import { AFTER_RECORDS, GroupEditor, type GroupLimits } from "./group-editor.ts";
 import { verifiedValue } from "./row-checksum.ts";
 import { findGroup, firstGroups, GROUPS_END, groupOperation, rootOperation, type RowGroups } from "./row-groups.ts";
@@ -32,6 +32,8 @@ export interface CheckedRowsOptions {
   readonly limits: GroupLimits;
   readonly nextIteration: () => Promise<void>;
   readonly onDamage: ((error: DamageError) => void) | undefined;
+  /** Gets the bounds of rows without checksums after a scan has read them, and rejects if any of them may be wrong. */
+  readonly verifyUnchecked?: ((bounds: KeyBounds) => Promise<void>) | undefined;
 }
 
 /** Gives a store without groups its first ones. Any rows that it has stay unchecked until they are migrated. */
@@ -119,26 +121,22 @@ export class CheckedRows implements RowStore {
     });
   }
 
-  /**
-   * Adds checksums to the first unchecked rows, and returns their size. `verify` gets their bounds after they have been
-   * read, and must reject if any row there may be wrong. Nothing changes in that case.
-   */
-  async migrateNextRows(verify: (bounds: KeyBounds) => Promise<void>): Promise<number> {
-    let bytes = 0;
+  /** Adds checksums to the first unchecked rows, and returns their size. Nothing changes if they may be wrong. */
+  async migrateNextRows(): Promise<{ readonly count: number; readonly bytes: number }> {
+    let size = { count: 0, bytes: 0 };
     await this.#change(true, async (editor) => {
-      const batch = await addChecksums(this.#rows, this.#groups, editor, this.#options.limits.stepRows, verify);
-      bytes = batch.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0);
+      const batch = await addChecksums(this.#view(), editor, this.#options.limits.stepRows);
+      size = {
+        count: batch.length,
+        bytes: batch.reduce((sum, { key, value }) => sum + key.length + (value?.length ?? 0), 0),
+      };
       return batch;
     });
-    return bytes;
+    return size;
   }
 
   scan(range: StoreRange): StoreScan {
-    const open = (): StoreScan =>
-      new CheckedScan(
-        { rows: this.#rows, groups: this.#groups, folder: this.#options.folder, onDamage: this.#onScanDamage },
-        range,
-      );
+    const open = (): StoreScan => new CheckedScan(this.#view(), range);
     // The next batch takes longer to reach the store below than this callback does to run.
     const opened = this.#commit ? this.#commit.ended.then(open) : Promise.resolve(open());
     const unpin = this.scanPins.pin();
@@ -182,6 +180,11 @@ export class CheckedRows implements RowStore {
     this.#isClosed = true;
     await this.#lastChange;
     await this.#rows.close();
+  }
+
+  #view(): CheckedView {
+    const { folder, verifyUnchecked } = this.#options;
+    return { rows: this.#rows, groups: this.#groups, folder, verifyUnchecked, onDamage: this.#onScanDamage };
   }
 
   /** Builds and writes a batch after all earlier ones. */

@@ -5,7 +5,7 @@ import { readUint32, writeUint32 } from "../base/uint32.ts";
 
 /**
  * A stored row is its value followed by a big-endian checksum: the CRC-32C of the key within its bucket and of the
- * value, XORed with the bucket's prefix. HashKV covers the same bytes, so it could be combined from these checksums.
+ * value, XORed with the bucket's prefix.
  */
 export const CHECKSUM_BYTES = 4;
 

@@ -1,4 +1,4 @@
-import { KEY_PREFIX } from "../backend/buckets.ts";
+import { bucketRange, KEY_PREFIX } from "../backend/buckets.ts";
 import { overlaps, type CopiedRows, type DamagedRows } from "../backend/damaged-rows.ts";
 import { firstRows, forEachRow } from "../backend/read-ahead.ts";
 import type { RowStore, StoreOperation, StoreRow } from "../backend/store.ts";
@@ -13,6 +13,8 @@ import { findGroup, firstGroups, groupEnd, readGroups, type RowGroup, type RowGr
 
 /** The bytes of rows that are rewritten in one batch. */
 const BATCH_BYTES = 1024 * 1024;
+
+const LEASE_PREFIX = bucketRange("lease").from[0];
 
 type Digest = Pick<RowGroup, "count" | "sum">;
 
@@ -46,20 +48,37 @@ export async function stripChecksums(store: CopiedStore): Promise<CopiedRows> {
     const { digest, renamed } = await stripGroup(store, groups, position, found);
     const bounds = { first: bytesOf(`${group.from}\0`), last: lastKeyOf(groups, position) };
     const matches = ({ count, sum }: Digest): boolean => count === group.count && sum === group.sum;
-    // A later write may have replaced or deleted a row whose key is damaged. Only the digest can tell.
-    if (digests && renamed.length > 0 && (matches(digest) || matches(renamed.reduce(withRow, digest)))) {
-      const operations = matches(digest) ? [] : renamed.map(([key, value]) => ({ key, value }));
-      await copy.write(operations, { sync: false });
+    const restored = digests && renamed.length > 0 && (await restoredRows(copy, renamed, digest, matches));
+    if (restored) {
+      await copy.write(restored, { sync: false });
       found.corrected.push({ file: folder, reason: WRONG_ROW });
       continue;
     }
-    const isExplained = !digests || store.lost.some((rows) => overlaps(rows, bounds));
+    const isExplained =
+      !digests || [...store.lost, ...(store.correctedTables ?? [])].some((rows) => overlaps(rows, bounds));
     if (renamed.length === 0 && (isExplained || matches(digest))) continue;
     await clearGroup(copy, groups, position);
     const first = group.from.length > 1 ? bytesOf(group.from) : bounds.first;
     lost.push({ first, last: bounds.last, damage: { file: folder, reason: WRONG_GROUP } });
   }
   return found;
+}
+
+/**
+ * Returns those rows with corrected keys that belong into the copy, or undefined if nothing tells. A write that missed
+ * such a row has left it in the digest, so it may have been deleted. That is harmless for a lease, but not for a user.
+ */
+async function restoredRows(
+  copy: RowStore,
+  renamed: readonly StoreRow[],
+  digest: Digest,
+  matches: (digest: Digest) => boolean,
+): Promise<readonly StoreOperation[] | undefined> {
+  if (matches(digest)) return [];
+  const mayReturn = renamed.every(([[prefix]]) => prefix === KEY_PREFIX || prefix === LEASE_PREFIX);
+  if (!mayReturn || !matches(renamed.reduce(withRow, digest))) return undefined;
+  const newer = await copy.getMany(renamed.map(([key]) => key));
+  return renamed.filter((_, index) => !newer[index]).map(([key, value]) => ({ key, value }));
 }
 
 function withRow({ count, sum }: Digest, [key, value]: StoreRow): Digest {

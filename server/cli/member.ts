@@ -205,7 +205,6 @@ function parsePodSettings(flags: MemberFlags): PodSettings {
     listenHost: flags.listenHost,
     tls: parseTlsMode(flags.tls),
     tlsFolder: flags.tlsFolder,
-    // Never `auto`, because a newer image alone must not change the format of a cluster's new volumes.
     policyFile: process.env["KVORUM_POLICY_FILE"],
   };
 }

@@ -5,6 +5,7 @@ import { DATA_FORMAT, newestStoreFolder, readFormat, writeFormat, type DataFolde
 import type { RecoveredMember, RecoverOptions } from "./recovered.ts";
 import { writeStandbyMarker } from "./safeguards/standby-marker.ts";
 import { must } from "../base/assert.ts";
+import { writeReadme } from "./safeguards/etcd-guard.ts";
 
 /** This format differed from the one before it only in that the cluster had had a standby. */
 const STANDBY_FORMAT = 3;
@@ -22,6 +23,7 @@ export async function migrateDataFolder(options: RecoverOptions, member: Recover
   try {
     await raiseFormat(options);
     await moveStore(disk, folder, from);
+    await writeReadme(disk, folder);
   } catch (error) {
     // EXDEV means that `member/snap` is on another volume.
     if (!(error instanceof DiskError && (error.isFull || error.code === "EXDEV"))) throw error;

@@ -98,13 +98,16 @@ export class GarbageCollector {
       // A moved record keeps its space in the row store until the compaction, so the two alternate.
       for (let isDone = false; !isDone;) {
         const maxBytes = (await options.freeBytes()) / 2;
-        const outcome = await this.#mover
-          .moveAll({
-            matches: ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
-            maxBytes,
-            onMoved,
-          })
-          .catch(unlessUnreadable);
+        const outcome =
+          options.hasUncheckedRows?.() === true
+            ? "complete"
+            : await this.#mover
+                .moveAll({
+                  matches: ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
+                  maxBytes,
+                  onMoved,
+                })
+                .catch(unlessUnreadable);
         await rows.compact(range);
         if (outcome === "disk-full" || listFiles().length > 0)
           throw new DiskError("compact", options.folder, noSpaceError());

@@ -44,6 +44,8 @@ export interface ValueFileOptions {
   /** Returns the free space on the folder's file system. */
   readonly freeBytes: () => Promise<number>;
   readonly limits: ValueFileLimits;
+  /** Checks whether some rows lack checksums. A value file would give a damaged one a valid checksum. */
+  readonly hasUncheckedRows?: () => boolean;
   /**
    * Called when a value cannot be read or a background collection fails. Unless `isUnreadable` accepts the error,
    * the store cannot be used after that. A store without this callback collects garbage only on request.

@@ -23,6 +23,7 @@ import { expandCommandNames } from "./expand-command-names.ts";
 import { addRestoreCommand } from "./restore-command.ts";
 import { resultPrinter } from "./result-printer.ts";
 import { statusResult } from "./snapshot-status-output.ts";
+import { rejectStoreCopy } from "./restore-store-copy.ts";
 
 const BOOLEAN_FLAGS = ["skip-hash-check", "mark-compacted", "force"];
 
@@ -98,6 +99,7 @@ trailing SHA-256.`,
  */
 export async function readStatus(path: string): ReturnType<typeof snapshotStatus> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);
+  await rejectStoreCopy(path);
   const file = await nodeDisk.open(path, "read");
   try {
     if (!(await BboltReader.isDatabase(file))) throw new CommandError("invalid database");

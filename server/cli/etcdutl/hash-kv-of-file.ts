@@ -15,6 +15,7 @@ import { SnapshotError } from "../../snapshot/snapshot-error.ts";
 import { readDatabase } from "../../snapshot/snapshot-file.ts";
 import { CommandError } from "../command-error.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
+import { rejectStoreCopy } from "./restore-store-copy.ts";
 
 /**
  * The buckets that are loaded to build the key index. The lease bucket is needed because the loader attaches keys to
@@ -31,6 +32,7 @@ const BATCH_BYTES = 1024 * 1024;
  */
 export async function hashKvOfFile(path: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);
+  await rejectStoreCopy(path);
   if (await isFolder(path)) return hashOfMember(path, revision, waitMs);
   const file = await nodeDisk.open(path, "read");
   try {

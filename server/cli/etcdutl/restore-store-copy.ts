@@ -16,6 +16,15 @@ export async function findCopiedStores(path: string): Promise<readonly string[]>
   return inSnapshots.length > 0 ? inSnapshots : storeFolders(nodeDisk, path);
 }
 
+/** Throws if the path is a copy of a store, which only a restore reads. */
+export async function rejectStoreCopy(path: string): Promise<void> {
+  if ((await findCopiedStores(path)).length === 0) return;
+  throw new CommandError(
+    `${path} is a copy of Kvorum's store, and not a snapshot file: to check it, run "etcdutl snapshot restore ${path} ` +
+      '--skip-hash-check --data-dir NEW", which verifies every row',
+  );
+}
+
 /**
  * Restores the last flushed state of a store, as etcd does from a copy of its database. It works on a clone, so the copy
  * stays unchanged and may be read-only. A member may have changed the files while they were copied. The result is then
@@ -25,7 +34,7 @@ export async function restoreStoreCopy(path: string, storeFolder: string, target
   try {
     await rejectMissingLog(storeFolder);
     await withScratchFolder(target.folder.root, async (scratch) => {
-      const store = await cloneStore(storeFolder, join(scratch, "store"));
+      const store = await cloneStore(storeFolder, join(scratch, "store"), ({ tables }) => tables);
       const scan = store.scan(ALL_BUCKETS);
       try {
         await restoreRows(target, scanRows(scan), path);

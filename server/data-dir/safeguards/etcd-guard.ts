@@ -14,6 +14,8 @@ To restore a copy of it, run Kvorum's "etcdutl snapshot restore COPY --skip-hash
 To return to etcd, run Kvorum's "etcdutl convert-to-etcd".
 `;
 
+const README = "README";
+
 interface SnapshotFolder {
   /** The path of `member/snap` in the data directory. */
   readonly snapshots: string;
@@ -61,16 +63,20 @@ export async function isFile(disk: Disk, path: string): Promise<boolean> {
  */
 export async function ensureEtcdGuard(disk: Disk, folder: SnapshotFolder): Promise<boolean> {
   const path = etcdDatabasePath(folder);
-  const readmePath = join(path, "README");
-  if (await disk.exists(readmePath)) return true;
+  if (await disk.exists(join(path, README))) return true;
   try {
     await disk.makeFolder(path);
     await disk.syncFolder(folder.snapshots);
-    await writeDurableFile(disk, readmePath, README_TEXT);
+    await writeReadme(disk, folder);
     return true;
   } catch (error) {
     // A data directory that has no guard yet must still open on a full disk. The next start tries again.
     if (!(error instanceof DiskError && error.isFull)) throw error;
     return false;
   }
+}
+
+/** Writes the file that explains the guard to an administrator. */
+export function writeReadme(disk: Disk, folder: SnapshotFolder): Promise<void> {
+  return writeDurableFile(disk, join(etcdDatabasePath(folder), README), README_TEXT);
 }

@@ -8,9 +8,10 @@ import { readDamagedRows } from "../migration/damaged-rows-file.ts";
 import { LeveldbCursor } from "./leveldb-cursor.ts";
 import { LogInspector } from "./leveldb-log.ts";
 import { manifestPath, readManifest, type Manifest } from "./leveldb-manifest.ts";
-import { liveLogs } from "./leveldown-damage.ts";
+import { findDamagedBlocks, liveLogs } from "./leveldown-damage.ts";
 import { PUT, readTableRows } from "./read-table-rows.ts";
 import { firstRows } from "../../backend/read-ahead.ts";
+import { replacedTables } from "../migration/linked-tables.ts";
 
 /** A batch begins with its sequence number and its number of operations. */
 const BATCH_HEADER_BYTES = 12;
@@ -27,6 +28,7 @@ export async function copyReadableRows(folder: string, into: RowStore): Promise<
   const logs = liveLogs(folder, names, manifest);
   const lost: DamagedRows[] = [];
   const corrected: Damage[] = [];
+  const correctedTables: KeyBounds[] = [];
   for (const table of manifest.tables.toSorted((a, b) => b.level - a.level || a.number - b.number)) {
     const contents = await readTableRows(table);
     // An older row may be one that the damaged block has replaced or deleted.
@@ -34,15 +36,19 @@ export async function copyReadableRows(folder: string, into: RowStore): Promise<
     await into.write(contents.operations, { sync: false });
     lost.push(...contents.lost);
     corrected.push(...contents.corrected);
+    if (contents.corrected.length > 0) correctedTables.push(table);
   }
-  for (const rows of await readDamagedRows(folder)) {
-    // LevelDB has copied these rows of an older format to other tables, with valid checksums.
-    if (manifest.tables.some(({ path }) => path === rows.damage.file)) continue;
+  // LevelDB has copied these rows of an older format to other tables, with valid checksums.
+  const copied = (await readDamagedRows(folder)).filter(
+    ({ damage }) => !manifest.tables.some(({ path }) => path === damage.file),
+  );
+  for (const table of await replacedTables(folder, manifest)) copied.push(...(await findDamagedBlocks(table)));
+  for (const rows of copied) {
     await clear(into, rows);
     lost.push(rows);
   }
   for (const log of logs) if (!(await copyLog(log, into))) break;
-  return { lost, corrected };
+  return { lost, corrected, correctedTables };
 }
 
 /** The file CURRENT is not needed if there is only one manifest. */

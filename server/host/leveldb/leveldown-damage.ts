@@ -83,7 +83,8 @@ export function withRecoveryAdvice(error: unknown, folder: string): unknown {
 /** Returns the damaged blocks of a table. With `within`, it reads only those that may hold such keys. */
 export async function findDamagedBlocks(table: TableFile, within?: KeyBounds): Promise<readonly DamagedBlock[]> {
   const found: DamagedBlock[] = [];
-  for await (const { damaged } of readTable(table, { within })) found.push(...damaged);
+  for await (const { damaged } of readTable(table, { within, skipsFilter: within !== undefined }))
+    found.push(...damaged);
   return found;
 }
 

@@ -1,4 +1,4 @@
-import { readdir, readFile, rm } from "node:fs/promises";
+import { readFile, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
 import { replaceFile } from "../disk/replace-file.ts";
@@ -8,8 +8,6 @@ import { replaceFile } from "../disk/replace-file.ts";
  * damaged table, and then writes the wrong rows with valid checksums. This file then tells which rows are wrong.
  */
 const DAMAGED_ROWS_FILE = "damaged-rows.json";
-/** Older formats kept each listed table under a second name with this suffix. */
-const KEPT_TABLE_SUFFIX = ".damaged";
 
 type SavedDamage = Readonly<Record<"table" | "reason" | "first" | "last", string>>;
 
@@ -30,7 +28,6 @@ export async function readDamagedRows(folder: string): Promise<readonly DamagedR
 /** Replaces the list atomically. */
 export async function writeDamagedRows(folder: string, list: readonly DamagedRows[]): Promise<void> {
   const path = join(folder, DAMAGED_ROWS_FILE);
-  for (const name of await readdir(folder)) if (name.endsWith(KEPT_TABLE_SUFFIX)) await rm(join(folder, name));
   if (list.length === 0) return rm(path, { force: true });
   const saved = list.map(({ damage: { file, reason }, first, last }): SavedDamage => {
     return { table: basename(file), reason, first: hex(first), last: hex(last) };

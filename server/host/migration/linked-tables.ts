@@ -4,7 +4,14 @@ import { overlaps, type DamagedRows, type KeyBounds } from "../../backend/damage
 import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { LAST_KEY } from "../leveldb/database-handle.ts";
-import { fileNumbers, numberedPath, readManifest, type Manifest, type TableFile } from "../leveldb/leveldb-manifest.ts";
+import {
+  fileNumbers,
+  manifestPath,
+  numberedPath,
+  readManifest,
+  type Manifest,
+  type TableFile,
+} from "../leveldb/leveldb-manifest.ts";
 import { findDamagedBlocks } from "../leveldb/leveldown-damage.ts";
 
 /** The folder in a store that has a hard link to each table, for as long as the migration lasts. */
@@ -32,6 +39,10 @@ export class LinkedTables {
   readonly #folder: string;
   readonly #onDamage: (found: readonly DamagedRows[]) => Promise<void>;
   readonly #linked = new Map<number, TableFile>();
+  /** The manifest's path and size at the last update. */
+  #manifestVersion = "";
+  #lastTask: Promise<unknown> = Promise.resolve();
+  #isRetired = false;
 
   /** `onDamage` must have recorded the damage when it resolves. */
   constructor(folder: string, onDamage: (found: readonly DamagedRows[]) => Promise<void>) {
@@ -40,8 +51,34 @@ export class LinkedTables {
   }
 
   /** Links the new tables, and verifies and releases the replaced ones. */
-  async update(knownManifest?: Manifest): Promise<void> {
-    const manifest = knownManifest ?? (await readManifest(this.#folder));
+  update(): Promise<void> {
+    return this.#enqueue(() => this.#update());
+  }
+
+  /** Verifies every block from which a read that has just ended may have got rows within these bounds. */
+  verifyRead(bounds: KeyBounds): Promise<void> {
+    return this.#enqueue(async () => {
+      await this.#update();
+      for (const table of this.#linked.values()) if (overlaps(table, bounds)) await this.#verify(table, bounds);
+    });
+  }
+
+  /** Call it once every row has a checksum. Nothing is linked or verified after that. */
+  retire(): Promise<void> {
+    return this.#enqueue(async () => void (this.#isRetired = true));
+  }
+
+  #enqueue(task: () => Promise<void>): Promise<void> {
+    const result = this.#lastTask.then(() => (this.#isRetired ? undefined : task()));
+    this.#lastTask = result.catch(() => undefined);
+    return result;
+  }
+
+  async #update(): Promise<void> {
+    const current = await manifestPath(this.#folder);
+    const version = `${current} ${String(await fileSize(current))}`;
+    if (version === this.#manifestVersion) return;
+    const manifest = await readManifest(this.#folder);
     if (this.#linked.size === 0) await nodeDisk.makeFolder(join(this.#folder, LINKS_FOLDER)).catch(() => undefined);
     for (const table of manifest.tables.filter(({ number }) => !this.#linked.has(number))) {
       const path = join(this.#folder, LINKS_FOLDER, basename(table.path));
@@ -55,12 +92,7 @@ export class LinkedTables {
     }
     const live = new Set(manifest.tables.map(({ number }) => number));
     for (const number of this.#linked.keys()) if (!live.has(number)) this.#linked.delete(number);
-  }
-
-  /** Verifies every block from which a read that has just ended may have got rows within these bounds. */
-  async verifyRead(bounds: KeyBounds): Promise<void> {
-    await this.update();
-    for (const table of this.#linked.values()) if (overlaps(table, bounds)) await this.#verify(table, bounds);
+    this.#manifestVersion = version;
   }
 
   async #verify(table: TableFile, within?: KeyBounds): Promise<void> {

@@ -10,11 +10,14 @@ import type { LinkedTables } from "./linked-tables.ts";
 import type { UncheckedRowsGuard } from "./unchecked-rows-guard.ts";
 import { ScanBudget } from "../../backend/scan-budget.ts";
 import { nodeClock } from "../node-clock.ts";
+import { concatBytes } from "../../base/bytes.ts";
 
 /** LevelDB needs up to this much space, or the store's own size, to compact the rewritten rows. */
 const MAX_COMPACTION_BYTES = 256 * 1024 * 1024;
 /** After each step, the migration pauses for this many times as long as the step took. */
 const PAUSE_FACTOR = 2;
+/** The memory that an open scan needs for a rewritten row, in addition to its old value. */
+const ROW_OVERHEAD_BYTES = 256;
 const WAITING_PAUSE_MS = 250;
 
 const WAITING = {
@@ -23,11 +26,22 @@ const WAITING = {
   damaged: "the store is damaged, so it is not migrated: replace this member, or salvage its data directory",
 } as const;
 
-export interface MigrationOptions {
-  readonly folder: string;
-  readonly rows: CheckedRows;
+/** What protects the rows that lack checksums. */
+export interface UncheckedTables {
   readonly guard: UncheckedRowsGuard;
   readonly tables: LinkedTables;
+}
+
+/** Rejects if a read that has just ended may have got wrong rows within these bounds. */
+export async function verifyRead({ guard, tables }: UncheckedTables, bounds: KeyBounds): Promise<void> {
+  await tables.verifyRead(bounds);
+  const error = guard.scanError(bounds.first, concatBytes([bounds.last, Uint8Array.of(0)]));
+  if (error) throw error;
+}
+
+export interface MigrationOptions extends UncheckedTables {
+  readonly folder: string;
+  readonly rows: CheckedRows;
   readonly member: Pick<MemberStoreOptions, "logger" | "onUnreadable">;
   /** Records that every row has a checksum. It is safe to repeat. */
   readonly finish: () => Promise<void>;
@@ -95,6 +109,7 @@ export class StoreMigration {
   async #step(neededBytes: number): Promise<keyof typeof WAITING | "finished" | undefined> {
     const { rows, guard, tables, finish } = this.#options;
     if (!rows.hasUncheckedRows) {
+      await tables.retire();
       guard.retire();
       return finish().then(() => "finished");
     }
@@ -103,18 +118,12 @@ export class StoreMigration {
     if (guard.damage.length > 0) return "damaged";
     if (!(await rows.hasFreeSpace(neededBytes))) return "disk-full";
     if (this.#isWaitingForScans) return undefined;
-    const bytes = await rows.migrateNextRows((bounds) => this.#verify(bounds));
+    const { count, bytes } = await rows.migrateNextRows();
     this.#logProgress(bytes);
-    const scansEnded = this.#scanBudget.charge(bytes);
+    const scansEnded = this.#scanBudget.charge(bytes + count * ROW_OVERHEAD_BYTES);
     this.#isWaitingForScans = scansEnded !== undefined;
     void scansEnded?.then(() => (this.#isWaitingForScans = false));
     return undefined;
-  }
-
-  async #verify(bounds: KeyBounds): Promise<void> {
-    const { guard, tables } = this.#options;
-    await tables.verifyRead(bounds);
-    if (guard.damage[0]) throw new DamageError("read", guard.damage[0]);
   }
 }
 

@@ -15,16 +15,16 @@ const CHANGING_FILE = /^(CURRENT|checksums|\d+\.log|damaged-rows\.json)$/;
 
 /**
  * Opens a copy of a closed store in the new folder `to`. The two share the files that never change, as hard links, so
- * the copy takes little time and space. It checks the newest tables, and rejects any damage that
+ * the copy takes little time and space. By default it checks the newest tables, and rejects any damage that
  * it finds. The caller syncs the folder.
  */
-export async function cloneStore(from: string, to: string): Promise<Store> {
+export async function cloneStore(from: string, to: string, tablesToCheck = newestTables): Promise<Store> {
   await nodeDisk.makeFolder(to);
   for (const name of await beginCopy(from, to)) {
     if (CHANGING_FILE.test(name)) await copy(join(from, name), to);
     else if (name.endsWith(".ldb")) await share(join(from, name), to);
   }
-  const opened = await openRows(to, { tablesToCheck: newestTables });
+  const opened = await openRows(to, { tablesToCheck });
   const { rows } = opened;
   try {
     const { files } = await FileTable.load(rows);

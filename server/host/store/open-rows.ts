@@ -15,8 +15,8 @@ import { openLeveldownStore, type MemberStoreOptions } from "../leveldb/leveldow
 import type { TableCheck } from "../leveldb/row-guard.ts";
 import { readDamagedRows, writeDamagedRows } from "../migration/damaged-rows-file.ts";
 import { LinkedTables, LINKS_FOLDER, replacedTables } from "../migration/linked-tables.ts";
-import { StoreMigration } from "../migration/store-migration.ts";
-import { guardUncheckedRows, type UncheckedRowsGuard } from "../migration/unchecked-rows-guard.ts";
+import { StoreMigration, verifyRead, type UncheckedTables } from "../migration/store-migration.ts";
+import { guardUncheckedRows } from "../migration/unchecked-rows-guard.ts";
 
 /**
  * Exists once every row of the store has a checksum. Without it, damage that hides all digests would make the rows look
@@ -39,6 +39,7 @@ export interface OpenRows {
   readonly rows: RowStore;
   /** Whether the store is entirely in an older format, in which it must stay. */
   readonly isOldFormat: boolean;
+  readonly hasUncheckedRows: () => boolean;
   readonly beforeClose: () => Promise<void>;
   readonly afterClose: () => Promise<void>;
 }
@@ -47,7 +48,7 @@ export interface OpenRows {
 export async function openRows(folder: string, options: OpenRowsOptions): Promise<OpenRows> {
   const { member, migrates = false } = options;
   const hasChecksums = await nodeDisk.exists(join(folder, CHECKSUMS_FILE));
-  let unchecked: { readonly guard: UncheckedRowsGuard; readonly tables: LinkedTables } | undefined;
+  let unchecked: UncheckedTables | undefined;
   const checkTables: TableCheck = async (manifest) => {
     if (!member) return checkForTool(folder, manifest, options.tablesToCheck?.(manifest) ?? manifest.tables);
     if (hasChecksums) return checkForMember(folder, manifest);
@@ -56,29 +57,62 @@ export async function openRows(folder: string, options: OpenRowsOptions): Promis
   };
   const stored = await openLeveldownStore(folder, member, checkTables);
   try {
-    const inUse = join(folder, IN_USE_FILE);
-    const afterClose = async (): Promise<void> => (member ? nodeDisk.remove(inUse) : undefined);
     const groups = await findGroups(stored, folder, hasChecksums, migrates);
-    if (!groups) return { rows: stored, isOldFormat: true, beforeClose: async () => undefined, afterClose };
-    // The member must start even if the disk is full.
-    if (member) await writeFile(inUse, "").catch(() => undefined);
-    const onDamage = member?.onUnreadable;
-    const rows = new CheckedRows(stored, groups, { folder, limits: DEFAULT_GROUP_LIMITS, nextIteration, onDamage });
-    const finish = (): Promise<void> => markAsChecked(folder);
-    const migration =
-      member && unchecked && migrates && new StoreMigration({ ...unchecked, folder, rows, member, finish });
-    if (!migration && groups.isComplete && !hasChecksums) await finish();
-    return {
-      rows,
-      isOldFormat: false,
-      beforeClose: async () => (migration ? migration.stop() : undefined),
-      afterClose,
-    };
+    if (!groups)
+      return { rows: stored, isOldFormat: true, hasUncheckedRows: () => true, beforeClose: done, afterClose: done };
+    if (groups.isComplete || !hasChecksums)
+      return await withChecksums(stored, groups, folder, {
+        member,
+        hasChecksums,
+        unchecked: migrates ? unchecked : undefined,
+      });
   } catch (error) {
     await stored.close();
     throw error;
   }
+  // The end of LevelDB's log is lost, and with it the last steps of the migration.
+  await stored.close();
+  await nodeDisk.remove(join(folder, CHECKSUMS_FILE));
+  return openRows(folder, options);
 }
+
+/** With `unchecked`, this also starts the migration. */
+async function withChecksums(
+  stored: RowStore,
+  groups: RowGroups,
+  folder: string,
+  {
+    member,
+    hasChecksums,
+    unchecked,
+  }: Pick<OpenRowsOptions, "member"> & {
+    readonly hasChecksums: boolean;
+    readonly unchecked: UncheckedTables | undefined;
+  },
+): Promise<OpenRows> {
+  const inUse = join(folder, IN_USE_FILE);
+  // The member must start even if the disk is full.
+  if (member) await writeFile(inUse, "").catch(() => undefined);
+  const rows = new CheckedRows(stored, groups, {
+    folder,
+    limits: DEFAULT_GROUP_LIMITS,
+    nextIteration,
+    onDamage: member?.onUnreadable,
+    verifyUnchecked: unchecked && ((bounds) => verifyRead(unchecked, bounds)),
+  });
+  const finish = (): Promise<void> => markAsChecked(folder);
+  const migration = member && unchecked && new StoreMigration({ ...unchecked, folder, rows, member, finish });
+  if (!migration && groups.isComplete && !hasChecksums) await finish();
+  return {
+    rows,
+    isOldFormat: false,
+    hasUncheckedRows: () => rows.hasUncheckedRows,
+    beforeClose: migration ? () => migration.stop() : done,
+    afterClose: member ? () => nodeDisk.remove(inUse) : done,
+  };
+}
+
+async function done(): Promise<void> {}
 
 /** Returns a store's groups, and creates them for a new store and for a migration. */
 async function findGroups(
@@ -97,6 +131,9 @@ async function findGroups(
 async function markAsChecked(folder: string): Promise<void> {
   await nodeDisk.remove(join(folder, LINKS_FOLDER));
   await writeDamagedRows(folder, []);
+  // Older formats kept a damaged table under a second name.
+  for (const name of await nodeDisk.list(folder))
+    if (name.endsWith(".damaged")) await nodeDisk.remove(join(folder, name));
   await replaceFile(join(folder, CHECKSUMS_FILE), "");
 }
 
@@ -125,13 +162,13 @@ async function protectUncheckedRows(
   manifest: Manifest,
   member: MemberStoreOptions,
   migrates: boolean,
-): Promise<{ readonly guard: UncheckedRowsGuard; readonly tables: LinkedTables }> {
+): Promise<UncheckedTables> {
   const guard = await guardUncheckedRows(folder, manifest);
   const tables = new LinkedTables(folder, async (found) => {
     await guard.remember(found);
     if (found[0]) member.onUnreadable(new DamageError("read", found[0].damage));
   });
   // LevelDB may begin a compaction as soon as it opens.
-  if (migrates) await tables.update(manifest);
+  if (migrates) await tables.update();
   return { guard, tables };
 }

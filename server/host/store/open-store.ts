@@ -23,19 +23,20 @@ export async function openDiskStore(folder: string, options: OpenRowsOptions = {
 
 /** Completes a store whose rows are open. The result owns them. */
 export async function withValueFiles(
-  { rows, isOldFormat, beforeClose, afterClose }: OpenRows,
+  { rows, isOldFormat, hasUncheckedRows, beforeClose, afterClose }: OpenRows,
   folder: string,
   member?: MemberStoreOptions,
 ): Promise<Store> {
   const cachedPointers = Math.min(DEFAULT_VALUE_FILE_LIMITS.cachedPointers, machineMemoryBytes() / MEMORY_PER_POINTER);
   const rangeReader = new NodeRangeReader({ usesThread: member !== undefined });
-  const minValueBytes = isOldFormat ? Infinity : DEFAULT_VALUE_FILE_LIMITS.minValueBytes;
+  const minValueBytes = isOldFormat && !member ? Infinity : DEFAULT_VALUE_FILE_LIMITS.minValueBytes;
   const store = await openValueFileStore(rows, {
     folder,
     disk: member ? diskWithReserve(holdingDisk(rangeReader), member.reservedSpace) : nodeDisk,
     rangeReader,
     freeBytes: () => freeBytes(folder),
     limits: { ...DEFAULT_VALUE_FILE_LIMITS, cachedPointers, minValueBytes },
+    hasUncheckedRows,
     onFailure: member?.onUnreadable,
   }).catch(async (error: unknown) => {
     await beforeClose();
@@ -48,7 +49,7 @@ export async function withValueFiles(
     await store.close();
     await afterClose();
   };
-  return { ...storeMethods(store), close };
+  return { ...storeMethods(store), hasUncheckedRows, close };
 }
 
 /** Returns a disk that has the reader hold each new file. A member that loses its folder can then still save a snapshot. */

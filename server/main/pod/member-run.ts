@@ -124,10 +124,9 @@ export class MemberRun {
     Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion" | "diverged"> {
     const { damage, requested } = this.#options.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
-    const dataFormat = DATA_FORMAT;
     const promotion = this.#promotion.report(this.#phase, this.#contents);
     const diverged = (this.#divergence?.isFound ?? this.#contents.isDiverged) || undefined;
-    return { ...progress, dataFormat, damage, verification: requested, promotion, diverged };
+    return { ...progress, dataFormat: DATA_FORMAT, damage, verification: requested, promotion, diverged };
   }
 
   /** Begins to promote the volume's stopped member. Returns the reason if the request is rejected. */

@@ -98,6 +98,10 @@ export class DataVerifier implements KnownDamage {
   registerMetrics(metrics: Metrics): void {
     const help = "The number of this member's files in which damage has been found.";
     metrics.gaugeFunc("kvorum_damaged_files", help, () => this.damage.length);
+    const migratingHelp = "Whether rows of an older format still lack their checksums.";
+    metrics.gaugeFunc("kvorum_store_migrating", migratingHelp, () =>
+      Number(this.#replica?.store.hasUncheckedRows?.() === true),
+    );
     const bytesHelp = "The total number of stored bytes that the background verification has read.";
     metrics.counterFunc("kvorum_verified_bytes_total", bytesHelp, () => this.#verifiedBytes);
     const passesHelp = "The total number of passes over the stored data that the background verification has finished.";
@@ -245,6 +249,8 @@ export class DataVerifier implements KnownDamage {
       const isNew = this.#found.isNew(damage) && !this.#reporting.has(damage.file);
       if (isNew || damage.revision !== undefined) this.#noteRevision(replica, damage);
       if (!isNew) continue;
+      // A record without a checksum may have reached the cache before its damage was found.
+      if (replica.store.hasUncheckedRows?.() === true) replica.machine.mvcc.clearCache();
       this.#reporting.add(damage.file);
       const search = withKey(damage, replica);
       let step = search.next();

@@ -201,7 +201,7 @@ test.concurrent.for([
 );
 
 test.concurrent(
-  "a flipped bit in a user's name costs nothing after reads have made LevelDB rewrite the table",
+  "a flipped bit in a user's name prevents a salvage after LevelDB has rewritten the table, because the user may be deleted",
   async (context) => {
     const member = await (await memberWith(context)).start();
     const values = Object.fromEntries(
@@ -224,8 +224,9 @@ test.concurrent(
     for (let n = 500; n < 5000 && existsSync(table); n++) await member.call("kv/range", { key: base64(`k${n}`) });
     expect(existsSync(table)).toBe(false);
     await member.server.stop();
-    expect(await salvage(member)).toEqual({ dropped: [], values: { ...values, later: "1" } });
-    expect(await member.call("auth/user/list", {})).toMatchObject({ users: ["alice"] });
+    expect((await member.restore("--salvage")).stderr).toMatch(
+      /nothing can be salvaged: .* users, roles or the switch/,
+    );
   },
 );
 

@@ -38,6 +38,10 @@ test("the backup scripts of etcd copy the store, which restores with --skip-hash
   const archive = () => execFileSync("tar", ["-c", "-C", backup, "snapshot.db", "snap"], { maxBuffer: 1 << 28 });
   const before = archive();
   expect(restore(join(backup, "snapshot.db")).stderr).toContain("snapshot missing hash but --skip-hash-check=false");
+  for (const command of [["hashkv"], ["snapshot", "status"]]) {
+    const { stderr } = spawnSync(join(repositoryRoot, "dist/bin/etcdutl"), [...command, join(backup, "snapshot.db")]);
+    expect(String(stderr)).toContain("--skip-hash-check --data-dir NEW");
+  }
   for (const source of ["snapshot.db", "snap/db", "snap"]) {
     const { folder, status, stderr } = restore(join(backup, source), "--skip-hash-check");
     expect(status, stderr).toBe(0);

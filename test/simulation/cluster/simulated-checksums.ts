@@ -41,6 +41,6 @@ export async function withChecksums(stored: RowStore, options: SimulatedChecksum
 async function migrate(rows: CheckedRows, clock: Clock): Promise<void> {
   while (rows.hasUncheckedRows) {
     await pause(clock, STEP_PAUSE_MS);
-    await rows.migrateNextRows(async () => undefined);
+    await rows.migrateNextRows();
   }
 }

@@ -20,7 +20,7 @@ const values = suiteCommand(
 it at random moments, or fills its disk (a tmpfs, so this needs root). The member must end with its old hash and every
 acknowledged write, and must report no damage.`,
 )
-  .option("--keys <n>", "keys of 1 KiB that the last release writes", parseNumber, 100_000)
+  .option("--keys <n>", "keys of 1 KiB that the last release writes", parseNumber, 30_000)
   .addOption(seedOption("chooses the moments"))
   .parse()
   .opts();

@@ -12,7 +12,6 @@ import { EVERYTHING, openChecked, recordKey, rowsOf, Workload } from "./checked-
 
 const RUNS = Array.from({ length: 150 }, (_, run) => TEST_SEED * 1000 + run);
 const SYNC = { sync: true };
-const accept = async () => undefined;
 
 async function expectSameRows(store, work) {
   const keys = [...work.keys].map(bytesOf);
@@ -37,7 +36,7 @@ test(`an intact store returns what was written, through restarts and a migration
     const oldBatches = work.pick([0, 3, 15]);
     for (let count = 0; count < oldBatches; count++) await work.write(stored);
     let store = await openChecked(stored, oldBatches === 0);
-    const migrate = () => (store.hasUncheckedRows ? store.migrateNextRows(accept) : undefined);
+    const migrate = () => (store.hasUncheckedRows ? store.migrateNextRows() : undefined);
     for (let count = 0; count < 25; count++) {
       const before = await rowsOf(work.model);
       const scan = store.scan(EVERYTHING);
@@ -166,9 +165,9 @@ test("the number of groups follows the number of records", async () => {
 test("a migration changes nothing if the verification of its rows rejects", async () => {
   const stored = new MemoryStore();
   await stored.write([{ key: bucketKey("private", bytesOf("a")), value: bytesOf("wrong") }], SYNC);
-  const store = await openChecked(stored, false);
+  const store = await openChecked(stored, false, [], () => Promise.reject(new Error("damaged")));
   const before = await rowsOf(stored);
-  await expect(store.migrateNextRows(() => Promise.reject(new Error("damaged")))).rejects.toThrow("damaged");
+  await expect(store.migrateNextRows()).rejects.toThrow("damaged");
   expect(await rowsOf(stored)).toEqual(before);
 });
 

@@ -17,10 +17,16 @@ export async function rowsOf(store, range = EVERYTHING) {
   return rows;
 }
 
-export async function openChecked(stored, isEmpty = true, findings = []) {
+export async function openChecked(stored, isEmpty = true, findings = [], verifyUnchecked) {
   const groups = (await readGroups(stored, "/store")) ?? (await writeFirstGroups(stored, isEmpty));
   const onDamage = (error) => findings.push(error.damage);
-  return new CheckedRows(stored, groups, { folder: "/store", limits: LIMITS, nextIteration: async () => {}, onDamage });
+  return new CheckedRows(stored, groups, {
+    folder: "/store",
+    limits: LIMITS,
+    nextIteration: async () => {},
+    onDamage,
+    verifyUnchecked,
+  });
 }
 
 /** Random batches like a member's, and the rows that they add up to. */

@@ -159,6 +159,49 @@ describe("a store of an older format", () => {
     ]);
   });
 
+  test("fails a scan of a changed byte at once, and keeps it out of the value files", async () => {
+    const folder = await storeWithRows(openLeveldownStore);
+    const stored = await openLeveldownStore(folder);
+    await stored.write([{ key: recordKey(7000), value: bytesOf("large=1000".padEnd(3000, ".")) }], SYNC);
+    await stored.close();
+    fillDisk();
+    const { store, logged } = await openAsMember(folder);
+    await logged("waits for free disk space");
+    flipBit(folder, ".ldb", "large=1");
+    await store.compact(ALL_BUCKETS);
+    expect([filesEndingWith(folder, ".val"), store.hasUncheckedRows()]).toEqual([[], true]);
+    flipBit(folder, ".ldb", "balance 3000=1");
+    await expect(rowsOf(store, { from: recordKey(2900), to: recordKey(3100) })).rejects.toThrow(DamageError);
+    await store.close();
+  });
+
+  test("loses damaged rows in a salvage that only the link of a replaced table shows", async () => {
+    const folder = await storeWithRows(openLeveldownStore);
+    fillDisk();
+    await (await openAsMember(folder)).store.close();
+    flipBit(join(folder, "migration"), ".ldb", "balance 3000=1");
+    const stored = await openLeveldownStore(folder, undefined, async () => undefined);
+    await stored.write([record(3500)], SYNC);
+    await stored.close();
+    await rewriteTables(folder);
+    const copy = new MemoryStore();
+    expect((await copyReadableRows(folder, copy)).lost).toHaveLength(1);
+    expect(await copy.getMany([recordKey(3000)])).toEqual([undefined]);
+  });
+
+  test("is migrated again if the end of LevelDB's log is lost", async () => {
+    const folder = await storeWithRows(openLeveldownStore);
+    const first = await openAsMember(folder);
+    await first.logged("migrated the store");
+    await first.store.close();
+    const [log] = filesEndingWith(folder, ".log");
+    truncateSync(log, readFileSync(log).length - 500);
+    const { store, logged } = await openAsMember(folder);
+    await logged("migrated the store");
+    expect([store.hasUncheckedRows(), await rowsOf(store)]).toEqual([false, EXPECTED]);
+    await store.close();
+  });
+
   test("is refused with damage that no member has recorded, and migrated once recorded damage is repaired", async () => {
     const folder = await storeWithRows(openLeveldownStore);
     const first = await openAsMember(folder, false);
@@ -192,6 +235,26 @@ describe("a store with checksums", () => {
     const copy = new MemoryStore();
     const found = await stripChecksums({ ...(await copyReadableRows(folder, copy)), copy, folder, isComplete: true });
     expect([found.lost, found.corrected.length, await rowsOf(copy, ALL_BUCKETS)]).toEqual([[], 1, EXPECTED]);
+  });
+
+  test.each([
+    ["is in its table", false, []],
+    ["LevelDB has copied", true, [expect.objectContaining({ first: bytesOf("\x13\0") })]],
+  ])("is not salvaged with a deleted user whose changed name %s", async (_, isCopied, expectedLoss) => {
+    const folder = await storeWithRows(openDiskStore);
+    const { store } = await openAsMember(folder);
+    flipBit(folder, ".ldb", "alice");
+    await store.write([{ key: ROWS[0].key }], SYNC);
+    await store.close();
+    if (isCopied) await rewriteTables(folder);
+    const copy = new MemoryStore();
+    const { lost } = await stripChecksums({
+      ...(await copyReadableRows(folder, copy)),
+      copy,
+      folder,
+      isComplete: true,
+    });
+    expect([lost, await rowsOf(copy, ALL_BUCKETS)]).toEqual([expectedLoss, EXPECTED.slice(1)]);
   });
 
   test("is refused if all digests are hidden, and not read as an older format", async () => {
