@@ -89,7 +89,8 @@ describe(`release ${LAST_RELEASE.name}`, () => {
     cluster.member(1).useProgram(etcdOf(repositoryRoot).command[0]);
     await cluster.start();
     await addMember(cluster);
-    for (const sender of cluster.members) {
+    // The first leader keeps the log for the member that has just joined, so it would send no snapshot.
+    for (const sender of cluster.members.toReversed()) {
       for (const receiver of cluster.members.filter((member) => member !== sender)) {
         await sendSnapshot(cluster, sender, receiver);
         const [first, ...others] = await Promise.all(cluster.members.map(({ client }) => readContents(client)));

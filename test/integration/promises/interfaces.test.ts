@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { loadConfig } from "../../../server/config/load-config.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
-import { breakingChanges, listInterfaces } from "./interfaces.ts";
+import { breakingChanges, isDeliberateChange, listInterfaces } from "./interfaces.ts";
 import { formatInterfaces, parseInterfaces, promisedInterfaces } from "./promised-interfaces.ts";
 
 /**
@@ -24,7 +24,7 @@ describe.each([...promisedInterfaces()])("interfaces of release %s", (_, release
   test("the default mode accepts every server flag except the v2 discovery flags, which mode 3.6 accepts", () => {
     const flags = released.flatMap((line) => {
       const [, flag, value] = /^default etcd (\S+) '(.*)'$/.exec(line) ?? [];
-      return flag === undefined ? [] : [`${flag}=${String(value)}`];
+      return flag === undefined || isDeliberateChange(line) ? [] : [`${flag}=${String(value)}`];
     });
     expect(flags.length).toBeGreaterThan(100);
     expect(flags.filter((flag) => isUndefinedFlag(flag))).toEqual(["--discovery=", "--discovery-proxy="]);

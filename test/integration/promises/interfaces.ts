@@ -34,5 +34,9 @@ export function breakingChanges(released: readonly string[], current: readonly s
       name !== undefined && !before.has(line) && before.has(`${path} is object`) && !/^crd [\w/]+\.status/.test(path)
     );
   });
-  return [...removed, ...newlyRequired].filter((line) => !DELIBERATE_CHANGES.some((pattern) => pattern.test(line)));
+  return [...removed, ...newlyRequired].filter((line) => !isDeliberateChange(line));
+}
+
+export function isDeliberateChange(line: string): boolean {
+  return DELIBERATE_CHANGES.some((pattern) => pattern.test(line));
 }

@@ -61,9 +61,25 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "salvage-deleted-user",
     rule: "A salvage does not bring back a deleted user.",
-    file: "server/host/leveldb/rewritten-tables.ts",
-    find: "authRevisionOf(authRevisionRow) > authRevision",
+    file: "server/checksums/strip-checksums.ts",
+    find: "!mayReturn || ",
+    replace: "",
+    tests: "test/unit/host/migration/store-migration.test.ts",
+  },
+  {
+    name: "digest-ignored",
+    rule: "A scan fails if a row is missing, outdated or should not exist.",
+    file: "server/checksums/checked-scan.ts",
+    find: "isChecked && (count !== this.#count || sum !== this.#sum)",
     replace: "false",
-    tests: "test/unit/host/leveldb/rewritten-tables.test.ts",
+    tests: "test/unit/checksums/checked-rows.test.ts",
+  },
+  {
+    name: "migration-unverified",
+    rule: "A migration gives no checksum to a damaged row.",
+    file: "server/host/migration/store-migration.ts",
+    find: "await tables.verifyRead(bounds);",
+    replace: "",
+    tests: "test/unit/host/migration/store-migration.test.ts",
   },
 ];
