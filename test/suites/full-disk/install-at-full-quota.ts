@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { quotaBytes } from "../../../operator/resources/pod/server-arguments.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
@@ -14,6 +15,7 @@ const VALUE = "v".repeat(64 * 1024);
 /** These keys fill 97% of the quota, which counts a value with a tenth of free space in its pages. */
 const KEYS = Math.floor((0.97 * 0.9 * DEFAULT_QUOTA_BYTES) / VALUE.length);
 const WRITERS = 16;
+const HOLD_MS = 32_000;
 const TIMEOUT_MS = 300_000;
 
 /**
@@ -28,6 +30,7 @@ export async function checkInstallAtFullQuota(cluster: Cluster, verdicts: Verdic
   await fillWithGarbage(writer);
   await hashAgreement(cluster.members, { timeoutMs: TIMEOUT_MS });
   await follower.stop();
+  const stoppedMs = performance.now();
   await cluster.leader();
   await lengthenLog(writer, 0.6 * KEYS * VALUE.length);
   const refusal = await putEach(writer, KEYS, (number) => `more/${String(number)}`).then(() => "none", details);
@@ -35,6 +38,8 @@ export async function checkInstallAtFullQuota(cluster: Cluster, verdicts: Verdic
   const neededMib = (KEYS * VALUE.length) / MIB;
   const space = `${freeMib(follower).toFixed(0)} MiB are free for more than ${neededMib.toFixed(0)} MiB`;
   verdicts.check(freeMib(follower) < neededMib, `${label}: it does not fit beside the garbage: ${space}`);
+  // If the follower has fallen behind during the fill, the leader keeps up to 1 GiB of its log for this long.
+  await sleep(Math.max(0, stoppedMs + HOLD_MS - performance.now()));
   follower.start();
   await follower.logged("applied snapshot", TIMEOUT_MS);
   const failure = follower.lineWith("failed to save incoming database snapshot");
