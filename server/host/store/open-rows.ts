@@ -90,9 +90,6 @@ async function withChecksums(
     readonly unchecked: UncheckedTables | undefined;
   },
 ): Promise<OpenRows> {
-  const inUse = join(folder, IN_USE_FILE);
-  // The member must start even if the disk is full.
-  if (member) await writeFile(inUse, "").catch(() => undefined);
   const rows = new CheckedRows(stored, groups, {
     folder,
     limits: DEFAULT_GROUP_LIMITS,
@@ -108,7 +105,7 @@ async function withChecksums(
     isOldFormat: false,
     hasUncheckedRows: () => rows.hasUncheckedRows,
     beforeClose: migration ? () => migration.stop() : done,
-    afterClose: member ? () => nodeDisk.remove(inUse) : done,
+    afterClose: member ? () => nodeDisk.remove(join(folder, IN_USE_FILE)) : done,
   };
 }
 
@@ -152,9 +149,15 @@ async function checkForTool(folder: string, manifest: Manifest, tables: readonly
  * would do so after every start, without naming the file.
  */
 async function checkForMember(folder: string, manifest: Manifest): Promise<undefined> {
-  const suspects = (await nodeDisk.exists(join(folder, IN_USE_FILE))) ? [...newestTables(manifest)] : [];
+  const inUse = join(folder, IN_USE_FILE);
+  const suspects = (await nodeDisk.exists(inUse)) ? [...newestTables(manifest)] : [];
   for (const table of manifest.tables) if ((await fileSize(table.path)) < table.sizeBytes) suspects.unshift(table);
-  return rejectDamagedTables(suspects, isDisordered);
+  await rejectDamagedTables(suspects, isDisordered);
+  // LevelDB may abort as soon as it opens. The member must start even if the disk is full.
+  return writeFile(inUse, "").then(
+    () => undefined,
+    () => undefined,
+  );
 }
 
 async function protectUncheckedRows(

@@ -1,5 +1,6 @@
-import { existsSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, truncateSync } from "node:fs";
 import { join } from "node:path";
+import leveldown from "leveldown";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { ALL_BUCKETS, bucketKey } from "../../../../server/backend/buckets.ts";
 import { byteString, bytesOf } from "../../../../server/base/byte-string.ts";
@@ -276,7 +277,9 @@ describe("a store with checksums", () => {
     const offset = Math.max(...[3000, 3001, 3002, 3003].map((main) => bytes.indexOf(recordKey(main))));
     overwrite(file, offset + 1, Uint8Array.of(0x40));
     await (await openAsMember(folder)).store.close();
-    writeFileSync(join(folder, "in-use"), "");
+    const open = vi.spyOn(leveldown.prototype, "_open").mockImplementationOnce((_, done) => done(new Error("aborted")));
+    await expect(openAsMember(folder)).rejects.toThrow("aborted");
+    open.mockRestore();
     await expect(openAsMember(folder)).rejects.toMatchObject({ damage: { file } });
   });
 
