@@ -184,12 +184,13 @@ export class ApplyQueue {
 
   #apply(entry: Entry): Promise<void> | undefined {
     this.#options.replica.machine.terms.record(entry);
+    // A snapshot from etcd may already include a few entries beyond the index that its metadata gives. Those have not changed
+    // the voters or the learners, or the snapshot would have been refused.
+    if (entry.index <= this.#options.replica.machine.consistentIndex) return undefined;
     if (entry.type !== EntryType.Normal) {
       this.#applyConfChange(entry);
       return undefined;
     }
-    // A snapshot from etcd may already include a few entries beyond the index that its metadata gives.
-    if (entry.index <= this.#options.replica.machine.consistentIndex) return undefined;
     const nowMs = this.#options.clock.monotonicMs();
     try {
       return this.#applyRequest({ entry, request: decodeRequest(entry), nowMs });

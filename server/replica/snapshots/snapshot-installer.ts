@@ -29,6 +29,7 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 import { progressLog } from "../../ports/progress-log.ts";
 import { MemberRowCorrector } from "./member-row-corrector.ts";
 import { reclaimAhead } from "./reclaim-ahead.ts";
+import { SnapshotError } from "../../snapshot/snapshot-error.ts";
 
 /** An import lets other work run after this many rows or bytes. */
 const SLICE_ROWS = 500;
@@ -277,6 +278,9 @@ export class SnapshotInstaller {
         finish: () => [...positionRows({ ...metadata, index }), ...termRows(metadata.terms)],
         sync: (write) => this.#stats.timed(this.#stats.disk.receivedSyncSeconds, write),
       });
+      // Raft would never learn of a change in those entries. The leader sends another snapshot.
+      if (index > metadata.index && members.haveMembersChanged)
+        throw new SnapshotError("the members have changed since the index in its message", path);
     } finally {
       await file.close();
       await store?.close();

@@ -74,9 +74,9 @@ describe("the apply queue", () => {
     start(new TestMachine());
   });
 
-  function start(machine: TestMachine): void {
+  function start(machine: TestMachine, appliedIndex = machine.machine.consistentIndex): void {
     testMachine = machine;
-    applied = new AppliedIndex(machine.machine.consistentIndex);
+    applied = new AppliedIndex(appliedIndex);
     settled = [];
     events = [];
     terms = [];
@@ -244,6 +244,14 @@ describe("the apply queue", () => {
     queue.push({ entries: [conf], done: () => {} });
     expect(events).toEqual(["conf change at 1, revision 1", "batch", "batch"]);
     expect(revision()).toBe(2);
+  });
+
+  test("skips a configuration change that a snapshot from etcd already includes", () => {
+    start(restartedWithAPut(), 0);
+    const change = { id: 0n, type: ConfChangeType.RemoveNode, nodeId: 2n, context: undefined };
+    const conf: Entry = { type: EntryType.ConfChange, term: 2, index: 1, data: encodeConfChange(change) };
+    queue.push({ entries: [conf, put(2, "after")], done: () => {} });
+    expect([events, failures, applied.value]).toEqual([["batch"], [], 2]);
   });
 
   test("yields to the event loop during a long batch, and resumes where it stopped", async () => {

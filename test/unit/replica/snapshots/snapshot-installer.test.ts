@@ -166,6 +166,11 @@ describe("a received snapshot", () => {
     expect(replica.machine.consistentIndex).toBe(expected);
   });
 
+  test("is refused if its database is ahead by a change of the members, which Raft would never learn", async () => {
+    const earlier = { ...metadata(), index: index - 2, confState: { ...confState, learners: [2n] } };
+    await expect(installer.receive(earlier, body())).rejects.toThrow("the members have changed");
+  });
+
   test("does not take an alarm for one that index memory caused, unless the old state did", async () => {
     leader.apply({ alarm: { action: 1, memberID: 1n, alarm: 1 } });
     await takeSnapshot();
