@@ -1,9 +1,11 @@
 import { readdirSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { Auth, KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import type { Pod } from "../../support/operator/pod.ts";
 import { localKeys, Site } from "./sites.ts";
+import { filesEndingWith } from "../../support/storage/damaged-files.ts";
+import { rewriteTables } from "../../support/storage/rewrite-tables.ts";
 
 export const LEASE = 77n;
 /** With this many values of 128 KiB, a store has closed value files. */
@@ -19,8 +21,9 @@ export async function lostPrimary(program?: string) {
   await client.call(Lease.method.leaseGrant, { ID: LEASE, TTL: 3600n });
   await client.call(KV.method.put, { key: bytes("leased"), value: bytes("v"), lease: LEASE });
   await client.call(Auth.method.userAdd, { name: "shop", options: { noPassword: true } });
-  // The restart moves the rows into a table.
   await standby.server.stop();
+  // The rows move into one table. With four new ones, LevelDB would rewrite them all during a promotion.
+  await rewriteTables(dirname(filesEndingWith(join(memberFolder(standby), "snap/db"), "CURRENT")[0]));
   await (await standby.start()).reaches("Running");
   await client.call(KV.method.deleteRange, { key: bytes("large/3") });
   await client.put("large/4", "replaced");
