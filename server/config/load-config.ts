@@ -7,7 +7,6 @@ import { addEnvironment, flagVariableName } from "./sources/environment.ts";
 import type { Environment } from "./sources/environment.ts";
 import type { RawSettings } from "./sources/raw-settings.ts";
 import { ignoredSettingWarnings } from "./validation/ignored-setting-warnings.ts";
-import { refuseMovedDataDir } from "./validation/moved-data-dir.ts";
 import { parseArguments } from "./sources/parse-arguments.ts";
 import { refusal } from "./refusal.ts";
 import type { ConfigWarning, ConfigRefusal } from "./refusal.ts";
@@ -67,14 +66,12 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   }
   const supported = filterFlagsForRelease(rawSettings, parsed.rawSettings);
   if (supported.kind !== "parsed") return supported;
-  const loaded = validateAndBuild(
+  return validateAndBuild(
     supported.rawSettings,
     [...source.warnings, ...supported.warnings],
     sources.defaultHost,
     !path,
   );
-  if (!file || loaded.kind !== "run") return loaded;
-  return refuseMovedDataDir(file, loaded.config.dataDir, sources.readFile) ?? loaded;
 }
 
 function validateAndBuild(

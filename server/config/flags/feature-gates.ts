@@ -28,12 +28,6 @@ export const FEATURE_GATES = {
     stage: "alpha",
     help: "The leader periodically compares the members' compaction hashes.",
   },
-  ConsensusThread: {
-    default: false,
-    stage: "alpha",
-    status: "ignored",
-    help: "A separate thread for Raft. Kvorum runs Raft on its main thread. etcd does not have this gate.",
-  },
   EarlyCommit: {
     default: true,
     stage: "beta",

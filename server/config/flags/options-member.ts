@@ -290,11 +290,4 @@ export const MEMBER_OPTIONS = [
       '3.7, use "etcdctl downgrade" to return to 3.6. Without this flag, an existing cluster keeps ' +
       "its version.",
   },
-  {
-    name: "connection-threads",
-    kind: "uint32",
-    default: "0",
-    status: "ignored",
-    help: "Number of threads for client connections. Use --io-threads instead.",
-  },
 ] as const satisfies readonly Option[];

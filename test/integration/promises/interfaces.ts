@@ -8,6 +8,8 @@ const DELIBERATE_CHANGES: readonly RegExp[] = [
   /^chart values\.image\.repository defaults to /,
   /^crd v1alpha1\/Etcd(?:Cluster|Restore)\.[\w.]+\.valueFiles /,
   /^(?:flag|default) .* --value-files\b/,
+  /^(?:flag|default) .* --connection-threads\b/,
+  /^feature-gate ConsensusThread$/,
   // Only a member gets an answer other than 404.
   /^route (?:pod-)?peer \/kvorum\/records\/$/,
   // --compatibility=3.6 brings these back.

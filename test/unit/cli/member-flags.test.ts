@@ -71,14 +71,6 @@ describe("a member's configuration", () => {
     expect(warnings.some(({ message }) => message.includes("max-wals"))).toBe(true);
   });
 
-  test("accepts the ignored thread settings from extraArgs, with one warning each", () => {
-    const { warnings } = memberConfig(POD_SETTINGS, ["--connection-threads=2", "--feature-gates=ConsensusThread=true"]);
-    expect(warnings.map(({ message }) => message)).toEqual([
-      "--connection-threads is accepted and has no effect",
-      "feature gate ConsensusThread is accepted and has no effect",
-    ]);
-  });
-
   test("is not read from the environment", () => {
     process.env["ETCD_QUOTA_BACKEND_BYTES"] = "5";
     expect(memberConfig(POD_SETTINGS, []).config.quotaBackendBytes).toBe(0);

@@ -199,24 +199,20 @@ describe("a configuration", () => {
   });
 });
 
-describe.each([
-  ["feature-gates", "ConsensusThread=true", "ConsensusThread=false", "feature gate ConsensusThread"],
-  ["connection-threads", "2", "0", "--connection-threads"],
-])("the ignored thread setting --%s=%s", (name, on, off, subject) => {
-  const variable = `ETCD_${name.toUpperCase().replaceAll("-", "_")}`;
+describe("an ignored flag", () => {
   const warningsBySource = (value: string) => [
-    loadWarnings(`--name a --data-dir d --${name}=${value}`),
-    loadWarnings("--name a --data-dir d", { env: { [variable]: value } }),
-    loadWarnings("--config-file /etcd.yml", { files: { "/etcd.yml": `name: a\ndata-dir: d\n${name}: ${value}\n` } }),
+    loadWarnings(`--name a --data-dir d --max-wals=${value}`),
+    loadWarnings("--name a --data-dir d", { env: { ETCD_MAX_WALS: value } }),
+    loadWarnings("--config-file /etcd.yml", { files: { "/etcd.yml": `name: a\ndata-dir: d\nmax-wals: ${value}\n` } }),
   ];
 
-  test("logs one warning when a flag, the environment or a file switches it on", () => {
-    const oneWarning = [expect.stringContaining(`${subject} is accepted and has no effect`)];
-    expect(warningsBySource(on)).toEqual([oneWarning, oneWarning, oneWarning]);
+  test("logs one warning when a flag, the environment or a file changes it", () => {
+    const oneWarning = [expect.stringContaining("--max-wals is accepted and has no effect")];
+    expect(warningsBySource("2")).toEqual([oneWarning, oneWarning, oneWarning]);
   });
 
-  test("logs nothing when it is switched off", () => {
-    expect(warningsBySource(off)).toEqual([[], [], []]);
+  test("logs nothing when it has its default", () => {
+    expect(warningsBySource("5")).toEqual([[], [], []]);
   });
 });
 

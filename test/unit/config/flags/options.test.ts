@@ -11,7 +11,6 @@ const etcdFlags = readFileSync(new URL("etcd-flags.txt", import.meta.url), "utf8
 /** The flags that etcd does not have. */
 const OWN_FLAGS = [
   "compatibility",
-  "connection-threads",
   "io-threads",
   "value-cache-bytes",
   "convert-etcd-data",

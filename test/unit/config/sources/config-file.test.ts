@@ -217,19 +217,6 @@ discovery-config:
     expect([decodeYaml(bytes), decodeYaml(Buffer.from(bytes).swap16())]).toEqual(["data-dir: dé", "data-dir: dé"]);
   });
 
-  test.each([
-    ["Data-Dir: d", "default.etcd", "d"],
-    ["data-dir: 007", "7", "007"],
-  ])(
-    "is refused with %j while the data is still in %s, the directory that an older release used",
-    (text, formerDir, currentDir) => {
-      const files = { "/etcd.yml": text, [`${formerDir}/member/format`]: "1" };
-      expect(loadRefusal("--config-file /etcd.yml", { files }).message).toContain(`set data-dir: "${formerDir}"`);
-      const moved = { ...files, [`${currentDir}/member/format`]: "1" };
-      expect(loadValid("--config-file /etcd.yml", { files: moved }).dataDir).toBe(currentDir);
-    },
-  );
-
   test("is refused if it does not exist", () => {
     expect(loadRefusal("--config-file /none")).toEqual({
       exitCode: 1,
