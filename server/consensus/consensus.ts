@@ -40,7 +40,6 @@ import { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import { RemovalReports } from "./safeguards/removal-reports.ts";
 import { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
 import { EtcdPeers } from "./safeguards/etcd-peers.ts";
-import { ReleaseCheck } from "./safeguards/release-check.ts";
 import { StandbyGuard } from "./safeguards/standby-guard.ts";
 import { SnapshotDispatcher } from "./snapshot-dispatcher.ts";
 import { SnapshotRepair } from "./snapshot-repair.ts";
@@ -75,7 +74,6 @@ export class Consensus implements Log {
   readonly #electionHold: ElectionHold;
   readonly #olderCopyGuard: OlderCopyGuard;
   readonly #standbyGuard: StandbyGuard;
-  readonly #releaseCheck: ReleaseCheck;
   readonly #etcdPeers: EtcdPeers;
   readonly #network: Network;
   readonly #leavingLeader: LeavingLeader;
@@ -104,7 +102,11 @@ export class Consensus implements Log {
     });
     this.#retention = retention;
     options.stats.retainedBytes = () => options.wal.retainedBytes;
-    this.#etcdPeers = new EtcdPeers(this.#isEtcd, logger);
+    this.#etcdPeers = new EtcdPeers({
+      ...options,
+      isEtcd: (id) => this.#network.isEtcd(id),
+      isFollower: (id) => this.#raft.status().progress.has(id),
+    });
     this.#raft = this.#makeRaft(backlog);
     this.#members = new KnownMembers({
       current: members.map(({ id }) => id),
@@ -134,7 +136,6 @@ export class Consensus implements Log {
     });
     const fetchHistory: Network["fetchHistory"] = (id) => this.#network.fetchHistory(id);
     this.#standbyGuard = new StandbyGuard({ ...options, raft: this.#raft, fetchHistory });
-    this.#releaseCheck = new ReleaseCheck({ ...options, raft: this.#raft, isEtcd: this.#isEtcd });
     this.#firstElection = this.#makeFirstElection();
     this.#fastElection = this.#makeFastElection();
     this.#repair = this.#makeRepair();
@@ -266,7 +267,6 @@ export class Consensus implements Log {
     this.#electionHold.tick();
     this.#olderCopyGuard.tick();
     this.#standbyGuard.tick();
-    this.#releaseCheck.tick();
     this.#impairment.tick();
     this.#retention.tick();
     this.#repair.tick();
@@ -293,8 +293,6 @@ export class Consensus implements Log {
   readonly #onStepped = (): void => this.#loop.schedule();
 
   readonly #isConnected = (id: NodeId): boolean => this.#network.activeSinceMs(id) !== undefined;
-
-  readonly #isEtcd = (id: NodeId): boolean => this.#network.isEtcd(id);
 
   readonly #hasHadLeader = (): boolean => this.#leadership.lastKnown !== undefined;
 
@@ -335,7 +333,7 @@ export class Consensus implements Log {
       probeLeader: () => void this.#leadership.confirmation.confirm().catch(() => undefined),
       // etcd would only log the reports. A standby's count in no quorum, and their term could depose an older copy.
       sendLossReports: (reports) =>
-        this.#network.send(reports.filter(({ to }) => !this.#network.usesEtcdProtocol(to) && !client.isStandby())),
+        this.#network.send(reports.filter(({ to }) => !this.#network.isEtcd(to) && !client.isStandby())),
       resign: (cause) => {
         if (this.#leavingLeader.resign()) logger.warn("the disk has stalled; transferring leadership", { cause });
       },
@@ -403,7 +401,6 @@ export class Consensus implements Log {
       electionHold: this.#electionHold,
       olderCopyGuard: this.#olderCopyGuard,
       standbyGuard: this.#standbyGuard,
-      releaseCheck: this.#releaseCheck,
       etcdPeers: this.#etcdPeers,
       catchUp: new CatchUpWindow(this.#raft),
       repair: this.#repair,

@@ -16,7 +16,7 @@ export interface MakeBacklogOptions extends RetentionSpace {
   readonly logger: Logger;
   /** These are functions, because the Raft node and the network are created later. */
   readonly raft: () => Pick<RawNode, "status" | "sendHeartbeat">;
-  readonly network: () => Pick<Network, "activeSinceMs" | "usesEtcdProtocol" | "reportedIndex">;
+  readonly network: () => Pick<Network, "activeSinceMs" | "isEtcd" | "reportedIndex">;
   /** Called when Raft may have messages to send. */
   readonly onStepped: () => void;
 }
@@ -52,7 +52,7 @@ function peerPositions({ selfId, log, raft, network }: MakeBacklogOptions): read
   return ids.map((id) => {
     const { match, next = Infinity } = progress.get(id) ?? {};
     // Only the leader learns the position of an etcd.
-    const known = network().usesEtcdProtocol(id) ? match : network().reportedIndex(id);
+    const known = network().isEtcd(id) ? match : network().reportedIndex(id);
     const probed = match !== undefined && match > 0 ? match : next - 1;
     const isBehind = known !== undefined && Math.max(known, match ?? 0) + 1 < log.firstIndex();
     return {

@@ -18,7 +18,6 @@ import type { KnownMembers } from "./known-members.ts";
 import type { IncompatiblePeers } from "./safeguards/incompatible-peers.ts";
 import type { RemovalReports } from "./safeguards/removal-reports.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";
-import type { ReleaseCheck } from "./safeguards/release-check.ts";
 import type { SnapshotRepair } from "./snapshot-repair.ts";
 import type { StandbyGuard } from "./safeguards/standby-guard.ts";
 
@@ -49,7 +48,6 @@ export interface PeerMessagesOptions {
   readonly electionHold: ElectionHold;
   readonly olderCopyGuard: OlderCopyGuard;
   readonly standbyGuard: StandbyGuard;
-  readonly releaseCheck: ReleaseCheck;
   readonly etcdPeers: EtcdPeers;
   readonly catchUp: CatchUpWindow;
   readonly repair: SnapshotRepair;
@@ -68,7 +66,7 @@ export interface PeerMessagesOptions {
 /** Creates the handlers for peer traffic. Raft messages go to Raft, and other requests go to the state machine. */
 export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
   const { selfId, clusterId, raft, members, leadership, client, removalReports, olderCopyGuard } = options;
-  const { clock, canPropose, onStepped, standbyGuard, releaseCheck } = options;
+  const { clock, canPropose, onStepped, standbyGuard, etcdPeers } = options;
   const proposals = new ForwardedProposals({
     clock,
     canPropose,
@@ -88,10 +86,9 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     comparison: olderCopyGuard,
     history: () => standbyGuard.history(),
     isStandby: () => client.isStandby(),
-    onPeerProcess(id, mayBeEmpty) {
+    onPeerProcess(id) {
       standbyGuard.onPeerProcess(id);
-      releaseCheck.onPeerProcess(id, mayBeEmpty);
-      options.etcdPeers.onPeerProcess(id);
+      etcdPeers.onPeerProcess(id);
     },
     checkForPause: () => {
       leadership.pauses.check();
@@ -99,7 +96,7 @@ export function peerHandlers(options: PeerMessagesOptions): PeerHandlers {
     onMessage(message) {
       // A removed member may still send messages, which must not disrupt the remaining members.
       if (members.isRemoved(message.from)) return;
-      if (!releaseCheck.shouldDrop(message.from)) standbyGuard.offer(message, deliver);
+      if (!etcdPeers.shouldDrop(message.from)) standbyGuard.offer(message, deliver);
     },
     onSnapshot: (message, body, onProgress) =>
       options.repair.watchTransfer(receiveSnapshot(options, message, body, onProgress)),

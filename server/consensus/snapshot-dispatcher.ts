@@ -49,7 +49,7 @@ export class SnapshotDispatcher {
       return;
     }
     const { data, metadata, sizeBytes, terms } = snapshot;
-    // etcd and older releases ignore the context of this message.
+    // etcd ignores the context of this message.
     const context = new TextEncoder().encode(formatTermHistory(terms));
     const release = async (): Promise<void> => {
       finishTransfer();

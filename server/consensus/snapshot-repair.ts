@@ -56,7 +56,7 @@ export class SnapshotRepair {
     this.#waitedTicks = 0;
     this.#delayTimeouts = Math.min(2 * this.#delayTimeouts, MAX_DELAY_TIMEOUTS);
     if (leader === selfId) return resign();
-    // To etcd and older releases, this is the rejection of an append at index 0, which they ignore as stale.
+    // To etcd, this is the rejection of an append at index 0, which it ignores as stale.
     const request = { type: MessageType.AppResp, reject: true, rejectHint: index, context: REQUEST_CONTEXT };
     send(makeMessage({ ...request, from: selfId, to: leader, term }));
   }

@@ -278,7 +278,7 @@ export class NodeRuntime {
     return {
       proposals,
       mayCommitEarly,
-      ...standbyClient(this.#recovered, this.#calls),
+      ...standbyClient(this.#recovered),
       onCommitted: (batch) => {
         this.#state.localSnapshotter.onCommitted(batch.entries);
         this.#applyQueue.push(batch);

@@ -21,7 +21,7 @@ export interface LogEnd {
   readonly appliedTerm: Term;
   /** The voters as of the applied entry. Empty if the member did not report them or has applied nothing. */
   readonly voters: readonly NodeId[];
-  /** How the latest applied terms began. Unlike an entry, this outlasts a compaction. Older releases report none. */
+  /** How the latest applied terms began. Unlike an entry, this outlasts a compaction. */
   readonly termStarts: readonly TermStart[];
 }
 

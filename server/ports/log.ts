@@ -132,7 +132,7 @@ export interface OfferedSnapshot extends SnapshotBody, Snapshot {
   readonly terms: TermHistory;
 }
 
-/** The position of a snapshot from the leader, and the history up to it. etcd and older releases send no history. */
+/** The position of a snapshot from the leader, and the history up to it. etcd sends no history. */
 export interface ReceivedSnapshot extends SnapshotMetadata {
   readonly terms?: TermHistory | undefined;
 }
@@ -150,10 +150,8 @@ export interface StandbyClient {
   /** Checks whether this member belongs to the standby, and has no vote. */
   isStandby(): boolean;
   appliedTerms(): TermHistory;
-  /** Checks whether a member must run a release that can apply the changes of a standby. */
-  needsStandbySupport(id: NodeId): boolean;
-  /** Asks a member whether it does. Rejects if the member does not respond. */
-  hasStandbySupport(id: NodeId): Promise<boolean>;
+  /** Checks whether a member must not run etcd, because it may get the changes of a standby. */
+  mustRunKvorum(id: NodeId): boolean;
 }
 
 /** A batch of proposals for Raft. The log must call `settle` exactly once with the result. */

@@ -60,14 +60,12 @@ export interface Network {
   isSeenSincePause(id: NodeId): boolean;
   /** Returns the applied index that a Kvorum peer has last reported, also to an earlier process, or 0. */
   reportedIndex(id: NodeId): Index;
-  /** Checks whether the peer has been identified as an etcd server. */
+  /** Checks whether the peer has been identified as an etcd server. etcd reports no position, and reads no loss reports. */
   isEtcd(id: NodeId): boolean;
-  /** Checks whether the peer is etcd or Kvorum's first release. Neither reports its position, or reads loss reports. */
-  usesEtcdProtocol(id: NodeId): boolean;
   /** Checks whether the peer has asked for announcements on its current connection. If not, `send` drops them. */
   acceptsAnnouncements(id: NodeId): boolean;
   /** Requests the history of the member that responds at the peer's URLs. Rejects if no member of this cluster does. */
-  fetchHistory(id: NodeId): Promise<LogHistory | "unsupported">;
+  fetchHistory(id: NodeId): Promise<LogHistory>;
   close(): Promise<void>;
 }
 
@@ -102,7 +100,7 @@ export interface PeerVersion {
   readonly storage: string;
   /** The Kvorum release, which etcd members omit. A member that reports it supports ConfChangeV2. */
   readonly kvorum?: string;
-  /** Whether the member can apply the changes of a standby. */
+  /** Every Kvorum member sends it. A peer may require it before it accepts a new member beside a standby. */
   readonly standby?: true;
 }
 
@@ -147,7 +145,7 @@ export interface PeerCalls {
   downgradeEnabled(peerUrls: readonly string[], timeoutMs: number): Promise<boolean>;
   /** The caller limits its concurrent renewals, so that they never wait behind other calls. */
   renewLease(peerUrls: readonly string[], id: LeaseId, timeoutMs: number): Promise<number>;
-  /** Like `renewLease`, for a batch. Fails with `not-capable` if the peer is an etcd or an older release. */
+  /** Like `renewLease`, for a batch. Fails with `not-capable` if the peer is an etcd. */
   renewLeases(
     peerUrls: readonly string[],
     ids: readonly LeaseId[],

@@ -62,8 +62,8 @@ export interface PeerHandlers extends PeerRequestHandlers {
   history(): LogHistory;
   /** Checks whether this member belongs to the standby. */
   isStandby(): boolean;
-  /** Called before the first message from each process of a peer. Its log may be empty unless it says otherwise. */
-  onPeerProcess(id: NodeId, mayBeEmpty: boolean): void;
+  /** Called before the first message from each process of a peer. */
+  onPeerProcess(id: NodeId): void;
   /**
    * Checks whether this process was paused, for example by a long garbage collection. Call it before deciding that a
    * peer has timed out.

@@ -19,7 +19,7 @@ export interface RenewalForwarderOptions {
 
 /**
  * Forwards renewals to one leader, in batches. It uses etcd's call for a lease that the leader leaves out of a batch,
- * and for every lease if the leader is an etcd or an older release.
+ * and for every lease if the leader is an etcd.
  */
 export class RenewalForwarder {
   readonly #options: RenewalForwarderOptions;

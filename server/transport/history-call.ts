@@ -26,11 +26,10 @@ export async function fetchHistory(
   client: PeerClient,
   clusterId: ClusterId,
   urls: readonly string[],
-): Promise<LogHistory | "unsupported"> {
+): Promise<LogHistory> {
   for (const url of new Set(urls)) {
     const call = { method: "GET", url, path: HISTORY_PATH, headers: {}, timeoutMs: TIMEOUT_MS } as const;
     const response = await client.call({ ...call, isIdempotent: true }).catch(() => undefined);
-    if (response?.status === 404) return "unsupported";
     const history = response?.status === 200 ? parseHistory(response, clusterId) : undefined;
     if (history) return history;
   }

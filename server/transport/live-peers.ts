@@ -15,7 +15,7 @@ export function formatLivePeers(peers: LivePeers): string {
   return [...peers].map(([id, address]) => (address === undefined ? hexId(id) : `${hexId(id)}=${address}`)).join(" ");
 }
 
-/** Returns undefined if the sender lists no peers, because it is etcd or an older release. */
+/** Returns undefined if the sender lists no peers, because it is etcd or runs outside a pod. */
 export function parseLivePeers(headers: IncomingHttpHeaders): LivePeers | undefined {
   const entries = getHeader(headers, LIVE_PEERS_HEADER)?.split(" ");
   if (!entries) return undefined;

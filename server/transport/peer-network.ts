@@ -82,7 +82,7 @@ export class PeerNetwork implements Network {
       ...options,
       hasLeader: () => handlers.hasLeader(),
       isStandby: () => handlers.isStandby(),
-      onPeerProcess: (id, mayBeEmpty) => handlers.onPeerProcess(id, mayBeEmpty),
+      onPeerProcess: (id) => handlers.onPeerProcess(id),
       incarnation: randomUUID(),
       comparison: handlers.comparison,
       isKnown: (id) => handlers.isKnown(id),
@@ -188,17 +188,13 @@ export class PeerNetwork implements Network {
   }
 
   /** A member that was away may know a new leader only by the URLs that its requests name. */
-  fetchHistory(id: NodeId): Promise<LogHistory | "unsupported"> {
+  fetchHistory(id: NodeId): Promise<LogHistory> {
     const urls = [...(this.#peers.get(id)?.urls ?? []), ...this.dataCheck.processes.advertisedUrls(id)];
     return fetchHistory(this.#client, this.identity.clusterId, urls);
   }
 
   isEtcd(id: NodeId): boolean {
     return this.dataCheck.isEtcd(id);
-  }
-
-  usesEtcdProtocol(id: NodeId): boolean {
-    return this.dataCheck.usesEtcdProtocol(id);
   }
 
   /**

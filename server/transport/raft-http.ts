@@ -125,7 +125,7 @@ export class RaftHttp {
     if (mismatch) handlers.onDataMismatch(from, mismatch);
     // "rejoin-pending" means that this member has a new disk, which the peer has not recorded yet. Record the peer's
     // log ID in that case too. Otherwise two members that both have new disks would wait for each other.
-    if ((!mismatch || mismatch === "rejoin-pending") && handlers.isKnown(from)) dataCheck.recordRequest(from, headers);
+    if ((!mismatch || mismatch === "rejoin-pending") && handlers.isKnown(from)) dataCheck.recordPeer(from, headers);
     return !mismatch;
   }
 

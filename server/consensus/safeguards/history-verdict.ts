@@ -3,7 +3,7 @@ import { conflicts, endingAt } from "../../base/term-history.ts";
 import type { LogHistory } from "../../ports/log-comparison.ts";
 
 /** A voter's response to a request for its history. It is undefined if the voter is silent. */
-export type VoterResponse = LogHistory | "unsupported" | undefined;
+export type VoterResponse = LogHistory | undefined;
 
 /** Checks whether a peer's log agrees with this member's, and reaches at least `index`. */
 export function continuesLog(own: LogHistory, { terms }: Pick<LogHistory, "terms">, index: Index): boolean {
@@ -26,18 +26,14 @@ export function hasPrimaryLostEntries(
 ): boolean {
   const voters = [...responses];
   // A committed entry is in the log of at least one voter.
-  if (voters.every(([id, peer]) => isHistory(peer) && peer.memberId === id && peer.lastIndex < own.commit)) return true;
+  if (voters.every(([id, peer]) => peer?.memberId === id && peer.lastIndex < own.commit)) return true;
   const diverged = new Set(voters.filter(([, peer]) => hasCommittedConflict(own, peer)).map(([id]) => id));
   if (diverged.size === 0) return false;
   return voters.every(([id, peer]) => diverged.has(id) || peer === undefined) || lacksQuorum((id) => !diverged.has(id));
 }
 
-export function isHistory(response: VoterResponse): response is LogHistory {
-  return typeof response === "object";
-}
-
 /** Entries that a peer has not committed may be those of a deposed leader. */
 function hasCommittedConflict(own: LogHistory, peer: VoterResponse): boolean {
-  if (!isHistory(peer)) return false;
+  if (!peer) return false;
   return conflicts(own.terms, own.commit, endingAt(peer.terms, Math.min(peer.commit, peer.terms.lastIndex)));
 }

@@ -7,13 +7,7 @@ import type { Logger } from "../../ports/logger.ts";
 import { MessageType, type Message } from "../../proto/raft-message.ts";
 import { jointVoters } from "../../raft/quorum-joint.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
-import {
-  continuesLog,
-  hasPrimaryLostEntries,
-  isHistory,
-  provesCommitted,
-  type VoterResponse,
-} from "./history-verdict.ts";
+import { continuesLog, hasPrimaryLostEntries, provesCommitted, type VoterResponse } from "./history-verdict.ts";
 import { lacksQuorum } from "./lacks-quorum.ts";
 import { logHistory } from "./log-history.ts";
 
@@ -40,7 +34,7 @@ export interface StandbyGuardOptions {
   readonly selfId: NodeId;
   readonly raft: RawNode;
   readonly client: Pick<LogClient, "isStandby" | "appliedTerms" | "divergence">;
-  readonly fetchHistory: (peer: NodeId) => Promise<LogHistory | "unsupported">;
+  readonly fetchHistory: (peer: NodeId) => Promise<LogHistory>;
   readonly clock: Clock;
   readonly tickMs: number;
   readonly electionTicks: number;
@@ -99,12 +93,12 @@ export class StandbyGuard {
     else accept();
   }
 
-  /** Checks whether a snapshot with this history must not replace the data. Older releases send no history. */
+  /** Checks whether a snapshot with this history must not replace the data. One without a history proves nothing. */
   refusesSnapshot(terms: TermHistory | undefined): boolean {
     if (!this.#isActive) return false;
     const own = this.history();
     // A divergence ends with the true leader's first heartbeat, which precedes its snapshot.
-    return this.#options.client.divergence.isFound || (terms !== undefined && conflicts(own.terms, own.commit, terms));
+    return this.#options.client.divergence.isFound || !terms || conflicts(own.terms, own.commit, terms);
   }
 
   /** A new process may run on an older copy, and may lead in the same term again. */
@@ -163,7 +157,7 @@ export class StandbyGuard {
 
   #accepts(peer: NodeId, response: VoterResponse, term: Term | undefined): boolean {
     const { isFound } = this.#options.client.divergence;
-    if (!isHistory(response)) return response === "unsupported" && !isFound;
+    if (!response) return false;
     const own = this.history();
     if (response.memberId !== peer || own.terms.lastIndex < own.lastIndex) return false;
     // A leader has every entry of its own term. One that lacks some would write others at the same index and term.
@@ -185,7 +179,7 @@ export class StandbyGuard {
       if (!client.divergence.isFound) logger.error(DIVERGED_MESSAGE, { "commit-index": commit });
       client.divergence.record(commit);
     } else if (client.divergence.isFound) {
-      const witness = [...responses.values()].filter(isHistory).find((peer) => provesCommitted(own, peer));
+      const witness = [...responses.values()].find((peer) => peer && provesCommitted(own, peer));
       if (witness) this.#endDivergence(witness.memberId);
     }
   }

@@ -50,7 +50,7 @@ export class StandbyChanges {
     });
     // Once a standby exists, a member that is down must not prevent its repair.
     const mustRespond = !members.some(({ isStandby }) => isStandby);
-    await Promise.all(this.#peers.map((peer) => this.#checkRelease(peer, mustRespond)));
+    await Promise.all(this.#peers.map((peer) => this.#checkRunsKvorum(peer, mustRespond)));
     await changes.run({ ...addition, requestContext, check: () => Promise.resolve() });
     return member;
   }
@@ -94,12 +94,12 @@ export class StandbyChanges {
     await Promise.all(this.#peers.map(compare));
   }
 
-  /** A release without standbys would refuse a change that the others apply. */
-  async #checkRelease(member: Member, mustRespond: boolean): Promise<void> {
+  /** An etcd would refuse a change that the others apply. */
+  async #checkRunsKvorum(member: Member, mustRespond: boolean): Promise<void> {
     const version = await this.#options.calls.version(member.peerUrls, CALL_TIMEOUT_MS).catch(() => undefined);
     if (!version && mustRespond) throw standbyRefusal(`${label(member)} does not respond: repair it first`);
-    if (version && !version.standby)
-      throw standbyRefusal(`${label(member)} runs a release without standbys: upgrade it first`);
+    if (version && version.kvorum === undefined)
+      throw standbyRefusal(`${label(member)} runs etcd: start it with Kvorum first`);
   }
 
   /**
@@ -108,7 +108,7 @@ export class StandbyChanges {
    */
   async #checkLevel(member: Member): Promise<void> {
     const { calls, electionTimeoutMs } = this.#options;
-    await this.#checkRelease(member, true);
+    await this.#checkRunsKvorum(member, true);
     await calls.downgradeEnabled(member.peerUrls, electionTimeoutMs).catch(() => {
       throw standbyRefusal(`${label(member)} is more than ${String(electionTimeoutMs)} ms behind: let it catch up`);
     });

@@ -57,10 +57,6 @@ const KNOWN_APPLIED_HEADER = "X-Kvorum-Known-Applied";
 const HAS_LEADER_HEADER = "X-Kvorum-Is-Led";
 const IS_STANDBY_HEADER = "X-Kvorum-Is-Standby";
 
-const GO_REQUEST_HEADERS = ["User-Agent", "Accept-Encoding"];
-/** The version of etcd that Kvorum's first release reports. */
-const FIRST_RELEASE_VERSION = "3.6.16";
-
 /**
  * Compares this member's data with a peer's before Raft receives the peer's messages. An initial member writes the same
  * first entries at every bootstrap. Raft therefore cannot detect that such a member was restored from another snapshot,
@@ -70,8 +66,6 @@ export class PeerDataCheck {
   readonly processes: PeerProcessCheck;
   readonly #options: PeerDataCheckOptions;
   readonly #membersWithoutLogId = new Set<NodeId>();
-  /** The members whose latest request came from Kvorum's first release. */
-  readonly #firstReleaseMembers = new Set<NodeId>();
 
   constructor(options: PeerDataCheckOptions) {
     this.#options = options;
@@ -140,19 +134,7 @@ export class PeerDataCheck {
 
   /** Checks whether a member is an etcd server, according to its latest headers. */
   isEtcd(member: NodeId): boolean {
-    return this.usesEtcdProtocol(member) && !this.#firstReleaseMembers.has(member);
-  }
-
-  /** See `Network.usesEtcdProtocol`. */
-  usesEtcdProtocol(member: NodeId): boolean {
     return this.#membersWithoutLogId.has(member);
-  }
-
-  /** Like `recordPeer`, for the headers of a request. Only those tell Kvorum's first release from etcd. */
-  recordRequest(member: NodeId, headers: IncomingHttpHeaders): void {
-    if (isFromFirstRelease(headers)) this.#firstReleaseMembers.add(member);
-    else this.#firstReleaseMembers.delete(member);
-    this.recordPeer(member, headers);
   }
 
   /** Records the log ID of an accepted peer, or that it has none. */
@@ -173,18 +155,7 @@ export class PeerDataCheck {
 
 /** Checks whether the headers of a peer's request come from an etcd server. */
 export function isSentByEtcd(headers: IncomingHttpHeaders): boolean {
-  return parseLogHeader(headers, LOG_ID_HEADER) === undefined && !isFromFirstRelease(headers);
-}
-
-/**
- * Kvorum's first release applies joint changes, but sends no log ID. Its requests differ from etcd's only in the headers
- * that Go adds to every request. If a proxy adds one of them, the release counts as etcd, which is the safe error.
- */
-function isFromFirstRelease(headers: IncomingHttpHeaders): boolean {
-  return (
-    getHeader(headers, "x-server-version") === FIRST_RELEASE_VERSION &&
-    [LOG_ID_HEADER, ...GO_REQUEST_HEADERS].every((name) => getHeader(headers, name) === undefined)
-  );
+  return parseLogHeader(headers, LOG_ID_HEADER) === undefined;
 }
 
 function formatLogHeader(member: NodeId, log: string): string {

@@ -78,7 +78,7 @@ export class PeerProcessCheck {
     }
     if (this.#processes.size >= MAX_PROCESSES) this.#processes.clear();
     this.#processes.set(member, { incarnation, urls });
-    this.#options.onPeerProcess(member, (parseLogEnd(headers)?.index ?? 0) === 0);
+    this.#options.onPeerProcess(member);
   }
 
   /** Returns the peer URLs that a member's current process has named in its requests. */

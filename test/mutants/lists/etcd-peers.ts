@@ -48,9 +48,9 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-beside-standby",
     rule: "A leader ignores an etcd that returns to a cluster with a standby.",
-    file: "server/consensus/safeguards/release-check.ts",
-    find: " || (match !== undefined && isEtcd(peer))",
-    replace: "",
+    file: "server/consensus/safeguards/etcd-peers.ts",
+    find: "!client.mustRunKvorum(id)",
+    replace: "true",
     tests: SIMULATION,
   },
   {

@@ -131,10 +131,10 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     tests: "test/unit/base/term-history.test.ts",
   },
   {
-    name: "standby-older-release",
-    rule: "A release without standbys gets no entries.",
+    name: "standby-etcd-joins",
+    rule: "An etcd that joins gets no entries.",
     file: "server/consensus/peer-messages.ts",
-    find: "if (!releaseCheck.shouldDrop(message.from)) ",
+    find: "if (!etcdPeers.shouldDrop(message.from)) ",
     replace: "",
     tests: "test/simulation/cluster/divergence.test.ts",
   },

@@ -208,7 +208,7 @@ test("one voter on an older copy, with or without a leader, is no divergence, an
 test.each([
   ["has a standby", false],
   ["has had a standby", true],
-])("a release without standbys gets no entries from a cluster that %s", async (_, isRemoved) => {
+])("an etcd gets no entries from a cluster that %s", async (_, isRemoved) => {
   const sites = await startSites(1);
   if (isRemoved) {
     await sites.runToCompletion(sites.node().members.remove(sites.standby.id!, INTERNAL_CONTEXT));
@@ -217,11 +217,11 @@ test.each([
     await sites.restartVoters();
   }
   await sites.runToCompletion(sites.node().members.add(["http://m9:2380"], true, INTERNAL_CONTEXT));
-  sites.network.olderReleases.add("http://m9:2380");
+  sites.network.etcdUrls.add("http://m9:2380");
   const joiner = sites.join("m9");
   await sites.advance(3000);
   expect(joiner.node!.lastEntry.index).toBe(0);
-  sites.network.olderReleases.clear();
+  sites.network.etcdUrls.clear();
   joiner.kill();
   joiner.start();
   await sites.advance(3000);

@@ -77,12 +77,12 @@ test("an unknown lease delays no other stream, and keeps its place in its own", 
   ]);
 });
 
-test("a leader of an older release gets etcd's call, and its successor gets batches", async () => {
+test("a leader that runs etcd gets etcd's call, and its successor gets batches", async () => {
   const cluster = await FailingCluster.started(1);
   const ids = idsFrom(1, 100);
   await grant(cluster, ids);
   const { leader, network, followers } = cluster;
-  network.olderReleases.add(leader.peerUrl);
+  network.etcdUrls.add(leader.peerUrl);
   const { renew, responses } = keepAlive(cluster, followers[0]!);
   for (let round = 0; round < 2; round++) {
     renew(ids);

@@ -65,8 +65,6 @@ export class SimulatedNetwork {
   extraLatencyMs = 0;
   /** Selects messages that are lost in addition to the random ones. */
   isDropped: (message: Message) => boolean = () => false;
-  /** The peer URLs of the members that run a release without standbys and batches of renewals. */
-  readonly olderReleases = new Set<string>();
   /** The peer URLs at which a process that starts presents itself as etcd. */
   readonly etcdUrls = new Set<string>();
   readonly renewalCalls = { batch: 0, single: 0 };
@@ -149,7 +147,6 @@ export class SimulatedNetwork {
       activeSinceMs: (id) => (peers.has(id) ? this.#activeSince(listener, id) : undefined),
       reportedIndex: (id) => this.#reportedIndex(listener, id),
       isEtcd: (id) => listener.senders.get(id)?.isEtcd === true,
-      usesEtcdProtocol: (id) => listener.senders.get(id)?.isEtcd === true,
       acceptsAnnouncements: (id) => this.#listeners.get(id)?.hasEarlyCommit === true,
       fetchHistory: (id) =>
         this.#call(listener.process, listener.peerUrls, this.#urls.get(id) ?? [], HISTORY_TIMEOUT_MS, (handlers) =>
@@ -190,7 +187,7 @@ export class SimulatedNetwork {
       renewLeases: (urls, ids, timeoutMs) => {
         this.renewalCalls.batch++;
         return call(urls, timeoutMs, (handlers) =>
-          this.olderReleases.has(urls[0] ?? "")
+          this.etcdUrls.has(urls[0] ?? "")
             ? Promise.reject(new DomainError("not-capable"))
             : handlers.renewLeases(ids, context),
         );
@@ -211,8 +208,7 @@ export class SimulatedNetwork {
 
   #version(url: string, handlers: PeerHandlers): Promise<PeerVersion> {
     const version = { etcdserver: "3.6.16", etcdcluster: "3.6.0", storage: "3.6.0" };
-    if (this.etcdUrls.has(url)) return Promise.resolve(version);
-    return this.olderReleases.has(url) ? Promise.resolve({ ...version, kvorum: "0.1.0" }) : handlers.version();
+    return this.etcdUrls.has(url) ? Promise.resolve(version) : handlers.version();
   }
 
   /** A report arrives with each heartbeat of a link, and its receiver keeps it across restarts. */
@@ -318,8 +314,7 @@ export class SimulatedNetwork {
     }
     // Allow replies to any sender, because the target may not have learned the membership from the log yet.
     target.peers.add(sender);
-    if (target.senders.get(sender) !== from)
-      target.handlers.onPeerProcess(sender, from.isEtcd || from.handlers.comparison.end().index === 0);
+    if (target.senders.get(sender) !== from) target.handlers.onPeerProcess(sender);
     target.senders.set(sender, from);
     target.handlers.onMessage(message);
   }

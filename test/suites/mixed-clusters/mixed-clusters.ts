@@ -14,7 +14,7 @@ import { SingleAttemptWrites } from "./single-attempt-writes.ts";
 
 const values = suiteCommand(
   "mixed-clusters",
-  `Clusters of three in which one or two members are etcd or an earlier Kvorum, under writes through every member. With each side
+  `Clusters of three in which one or two members are etcd or the last release of Kvorum, under writes through every member. With each side
 as the leader, the leader transfers leadership, is killed, is paused, is cut off and stops gracefully. No member may exit, no
 write may be lost or applied twice, and the hashes must be equal. Every member must renew leases. It needs root.`,
 )
@@ -48,7 +48,7 @@ async function testCluster({ current, other }: Pairing, others: number): Promise
   let hasPassed = false;
   try {
     await cluster.start();
-    // Before the faults, because etcd and older releases lose a proposal while their stream to the leader is down.
+    // Before the faults, because etcd loses a proposal while its stream to the leader is down.
     await cluster.member(0).client.call(Lease.method.leaseGrant, LEASE);
     using writes = new SingleAttemptWrites(cluster.members);
     try {

@@ -6,7 +6,7 @@ import { atEnd } from "../harness/lifetime.ts";
 import { Cluster } from "./cluster.ts";
 import { serverBinary, type ServerBinary } from "./server-binary.ts";
 
-/** Checks that a cluster with a standby sends no entries to this server, and accepts this release in its place. */
+/** Checks that a cluster with a standby sends no entries to this server, and accepts Kvorum in its place. */
 export async function expectRefusedBesideStandby(binary: ServerBinary): Promise<void> {
   const flags = ["--strict-reconfig-check=false"];
   const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, flags });
@@ -26,7 +26,7 @@ export async function expectRefusedBesideStandby(binary: ServerBinary): Promise<
   const refused = await cluster.add(addLearner, { binary });
   // etcd exits by itself if it finds more learners than it allows.
   refused.start("--max-learners=2");
-  await leader.logged("ignoring a member that runs etcd or a release without standbys", 30_000);
+  await leader.logged("ignoring a member that runs etcd", 30_000);
   // A member that gets entries has published its name by the end of this wait.
   await expect(refused.ready(3000)).rejects.toThrow("ready to serve");
   expect((await leader.client.members()).members.filter(({ name }) => name === "")).toHaveLength(1);

@@ -141,7 +141,7 @@ export interface TestMemberOptions {
   readonly peers?: readonly PeerAddress[];
   readonly clock?: Clock;
   readonly hasEarlyCommit?: boolean;
-  /** Without a log ID, the member presents itself as Kvorum's first release. */
+  /** Without a log ID, the member presents itself as etcd. */
   readonly logId?: string;
   /** The loopback address on which the member listens, and from which it connects. */
   readonly host?: string;

@@ -141,7 +141,7 @@ describe("a follower whose leader is silent", () => {
     ["from a standby", false, true, []],
   ])("reports that only to Kvorum members, and never from a standby: %s", async (_, isEtcd, isStandby, told) => {
     const member = await new ScriptedMember().follow();
-    member.network.usesEtcdProtocol = () => isEtcd;
+    member.network.isEtcd = () => isEtcd;
     member.client.isStandby = () => isStandby;
     await member.run(3 * TICK_MS);
     expect([targets(member.take("HeartbeatResp")), targets(member.take("ReadIndex"))]).toEqual([told, [2n]]);

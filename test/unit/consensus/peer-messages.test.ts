@@ -35,15 +35,29 @@ describe("a Raft message", () => {
     expect(member.take("VoteResp")).toMatchObject(Array.from({ length: votes }, () => ({ to: 2n, reject: false })));
   });
 
-  test("from a process that may lack standbys counts only once it has shown its release", async () => {
+  test.each([
+    ["an etcd beside a standby", true, true, []],
+    ["an etcd without a standby", true, false, [BASE + 1]],
+    ["Kvorum beside a standby", false, true, [BASE + 1]],
+  ])("to the leader counts only if its sender can apply the log: %s", async (_, isEtcd, hasStandby, applied) => {
     const member = await new ScriptedMember().lead([]);
-    Object.assign(member.client, { needsStandbySupport: () => true, hasStandbySupport: async () => true });
-    member.handlers.onPeerProcess(2n, true);
+    member.network.isEtcd = () => isEtcd;
+    member.client.mustRunKvorum = () => hasStandby;
     await member.receive("AppResp", { index: BASE + 1 });
-    expect(member.applied).toEqual([]);
-    await member.run(TICK_MS);
-    await member.receive("AppResp", { index: BASE + 1 });
-    expect(member.applied).toEqual([BASE + 1]);
+    expect(member.applied).toEqual(applied);
+  });
+
+  test("from an etcd beside a standby is logged once for each process, and only a leader ignores it", async () => {
+    const [leader, follower] = [await new ScriptedMember().lead([]), new ScriptedMember()];
+    for (const { network, client } of [leader, follower]) network.isEtcd = client.mustRunKvorum = () => true;
+    await leader.receive("HeartbeatResp");
+    await leader.receive("HeartbeatResp");
+    leader.handlers.onPeerProcess(2n);
+    await leader.receive("HeartbeatResp");
+    const line = [expect.stringContaining("ignoring a member that runs etcd"), { "remote-peer-id": "2" }];
+    expect(leader.logger.error.mock.calls).toEqual([line, line]);
+    await follower.receive("Heartbeat");
+    expect(follower.take("HeartbeatResp")).toHaveLength(1);
   });
 
   test("makes a standby compare histories once for each process of its leader", async () => {
@@ -52,7 +66,7 @@ describe("a Raft message", () => {
     await member.receive("Heartbeat");
     await member.receive("Heartbeat");
     expect(member.network.fetchHistory.mock.calls).toEqual([[2n]]);
-    member.handlers.onPeerProcess(2n, false);
+    member.handlers.onPeerProcess(2n);
     await member.receive("Heartbeat");
     expect([member.network.fetchHistory.mock.calls.length, member.take("HeartbeatResp").length]).toEqual([2, 3]);
   });
@@ -265,7 +279,7 @@ describe("an event of the transport", () => {
     await member.receive("HeartbeatResp", { from: 3n });
     expect(member.take("App").flatMap(({ to, entries }) => entries.map(() => to))).toEqual([2n]);
     expect(member.logger.warn).toHaveBeenCalledTimes(1);
-    member.handlers.onPeerProcess(3n, false);
+    member.handlers.onPeerProcess(3n);
     await member.receive("HeartbeatResp", { from: 3n });
     expect(member.logger.warn).toHaveBeenCalledTimes(2);
   });

@@ -14,6 +14,7 @@ import { ManualClock } from "../../support/time/manual-clock.ts";
 /** The entry at which the log begins. It has term 1. */
 export const BASE = 5;
 export const TICK_MS = 100;
+const TERMS = historyFrom({ index: BASE, term: 1 });
 
 /** Runs event-loop iterations on the manual time too. Like a real one, it does not make up for the periods of a pause. */
 class SteppedClock extends ManualClock {
@@ -55,8 +56,7 @@ export class ScriptedMember {
     isSeenSincePause: () => true,
     reportedIndex: () => 0,
     isEtcd: () => false,
-    usesEtcdProtocol: () => false,
-    fetchHistory: vi.fn(async () => "unsupported"),
+    fetchHistory: vi.fn(async (memberId) => ({ memberId, terms: TERMS, commit: BASE, lastIndex: BASE })),
   };
   readonly client = {
     ...spies("onReadState", "onImpairment", "keepSnapshot", "dropSnapshot", "installSnapshot", "offerSnapshot"),
@@ -66,8 +66,8 @@ export class ScriptedMember {
     proposals: { hasQueued: false },
     divergence: { isFound: false },
     isStandby: () => false,
-    needsStandbySupport: () => false,
-    appliedTerms: () => historyFrom({ index: BASE, term: 1 }),
+    mustRunKvorum: () => false,
+    appliedTerms: () => TERMS,
     onCommitted: ({ entries, done }) => {
       for (const change of entries.map(confChangeOfEntry)) if (change) this.log.applyConfChange(change);
       this.applied.push(...entries.map(({ index }) => index));

@@ -115,20 +115,12 @@ test("a joint change reaches Kvorum by stream and by POST, and is not written to
 
   await follower.stop();
   await expect.poll(() => leader.network.streamsTo(N2), WAIT_OPTIONS).toEqual([]);
-  leader.server.prependListener("request", ({ headers }) => (headers["user-agent"] = "Go-http-client/1.1"));
   const etcd = await TestMember.start(N2, { peers: [leader.address] });
   leader.network.updatePeer(etcd.address);
   await waitUntilConnected(leader, etcd);
   leader.network.send([jointChange, append(1, [entry(2)])]);
   await expect.poll(() => indexes(etcd), WAIT_OPTIONS).toEqual([1]);
   expect(leader.network.isEtcd(N2)).toBe(true);
-});
-
-test("a joint change reaches Kvorum's first release, which sends no log ID", async () => {
-  const [leader, follower] = await connectedPair();
-  leader.network.send([append(0, [{ type: EntryType.ConfChangeV2, term: 2, index: 1, data: undefined }])]);
-  await expect.poll(() => indexes(follower), WAIT_OPTIONS).toEqual([0]);
-  expect([leader.network.isEtcd(N2), leader.network.usesEtcdProtocol(N2)]).toEqual([false, true]);
 });
 
 test.each([

@@ -40,7 +40,6 @@ function standbyOf(logs, { isFound = false, isStandby = true } = {}) {
   const fetchHistory = vi.fn(async (memberId) => {
     const name = logs[Number(memberId) - 1];
     if (name === "silent") throw new Error("no response");
-    if (name === "unsupported") return name;
     return { memberId, terms: LOGS[name], commit: LOGS[name].lastIndex, lastIndex: LOGS[name].lastIndex };
   });
   const [clock, logger] = [new ManualClock(), { info: vi.fn(), error: vi.fn() }];
@@ -89,7 +88,6 @@ test.each([
 test.each([
   [["silent", "shorter", "same"], ["3"]],
   [["silent", "shorter", "compacted"], []],
-  [["unsupported", "silent", "silent"], []],
   [["other", "other", "same"], []],
 ])("a divergence ends only if a voter proves that it has the entries: %j", async (logs, witnesses) => {
   const { divergence, logger, tick } = standbyOf(logs, { isFound: true });
@@ -130,8 +128,6 @@ test.each([
   ["silent", {}, false],
   ["compacted", {}, true],
   ["compacted", { isFound: true }, false],
-  ["unsupported", {}, true],
-  ["unsupported", { isFound: true }, false],
 ])("a leader whose log is %s is accepted with %o: %s", async (log, state, isAccepted) => {
   const { divergence, acceptsLeader } = standbyOf([log], state);
   expect(await acceptsLeader()).toBe(isAccepted);
@@ -182,4 +178,9 @@ test("a standby compares an accepted leader's log again in a new term, and refus
   guard.offer({ type: MessageType.Heartbeat, from: 1n, term: 4 }, deliver);
   await nextIteration();
   expect(deliver).not.toHaveBeenCalled();
+});
+
+test("a standby refuses a snapshot without a history, which any other member accepts", () => {
+  const refuses = (isStandby, terms) => standbyOf([], { isStandby }).guard.refusesSnapshot(terms);
+  expect([refuses(true, LOGS.same), refuses(true, undefined), refuses(false, undefined)]).toEqual([false, true, false]);
 });

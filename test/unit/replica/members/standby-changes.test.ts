@@ -18,7 +18,7 @@ const unreachable = () => Promise.reject(new Error("no response"));
 function setUp(members, peers = {}, { hashes = [HASH], apply = () => undefined } = {}) {
   const membership = { members: [], switchovers: 0 };
   const healthy = {
-    version: async () => ({ standby: true }),
+    version: async () => ({ kvorum: "0.1.0" }),
     downgradeEnabled: async () => false,
     hashKv: async () => HASH,
   };
@@ -49,13 +49,13 @@ function setUp(members, peers = {}, { hashes = [HASH], apply = () => undefined }
 }
 
 describe("a member is added to the standby", () => {
-  const old = { version: async () => ({}) };
+  const etcd = { version: async () => ({}) };
 
   test.each([
     ["all are ready", VOTERS, {}, "m9", "proposed"],
     ["a voter is down", VOTERS, { m2: { version: unreachable } }, "m9", "voter does not respond"],
     ["a voter is down, but the standby exists", BOTH_SITES, { m2: { version: unreachable } }, "m9", "proposed"],
-    ["a member runs an old release", BOTH_SITES, { m3: old }, "m9", "member 3 runs a release without standbys"],
+    ["a member runs etcd", BOTH_SITES, { m3: etcd }, "m9", "member 3 runs etcd"],
     ["it has been added before", BOTH_SITES, {}, "m3", "unchanged"],
     ["a voter has its URL, which the state machine refuses", BOTH_SITES, {}, "m2", "proposed"],
   ])("only if every member can apply that: %s", async (_, members, peers, url, expected) => {
@@ -83,7 +83,7 @@ describe("a switchover", () => {
 
   test.each([
     ["is down", { version: unreachable }, "member 3 does not respond"],
-    ["runs an old release", { version: async () => ({}) }, "member 3 runs a release without standbys"],
+    ["runs etcd", { version: async () => ({}) }, "member 3 runs etcd"],
     ["lags", { downgradeEnabled: unreachable }, "member 3 is more than 1000 ms behind"],
     ["has another hash", { hashKv: async () => ({ ...HASH, hash: 2 }) }, "member 3 has other data at revision 9"],
     ["has hashed other revisions", { hashKv: async () => ({ ...HASH, hash: 2, compactRevision: 5 }) }, "proposed"],

@@ -217,7 +217,7 @@ test("each process of a peer is reported once, even if the peer is unknown, and 
 
 test.each([
   ["intact", (text) => text, 2],
-  ["missing, as from an older release", () => undefined, 0],
+  ["missing", () => undefined, 0],
   ["partly malformed", (text) => text.replace("4:", "x:"), 1],
 ])("a peer's term starts reach the comparison if their header is %s", (_, change, count) => {
   const termStarts = [
