@@ -1,19 +1,13 @@
 import { join } from "node:path";
 import type { RowStore } from "../../backend/store.ts";
 import { lockDataDir } from "../../data-dir/data-dir-lock.ts";
-import {
-  dataFolder,
-  lockPath,
-  newestStoreFolder,
-  NewerFormatError,
-  readFormat,
-  type DataFolder,
-} from "../../data-dir/data-folder.ts";
+import { dataFolder, lockPath, NewerFormatError, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
 import type { RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
 import type { Dropped } from "../../data-dir/salvage/dropped-data.ts";
 import { SalvageError } from "../../data-dir/salvage/salvage-error.ts";
 import type { SalvageSource } from "../../data-dir/salvage/salvage-source.ts";
 import { salvage, type SalvageOptions, type SalvageReport } from "../../data-dir/salvage/salvage.ts";
+import { findStoppedMember, type StoppedMember } from "../../data-dir/stopped-member/stopped-member.ts";
 import { borrowProcessLock } from "../../host/disk/borrowed-lock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { copyReadableRows } from "../../host/leveldb/copy-readable-rows.ts";
@@ -55,10 +49,10 @@ export async function salvageDataDir(
     // The store itself shows whether its rows have checksums, so only a newer format matters.
     if (error instanceof NewerFormatError || error instanceof DiskError) throw error;
   });
-  const storeFolder = await newestStoreFolder(nodeDisk, folder);
-  if (storeFolder === undefined) throw new SalvageError(`data directory ${dataDir} contains no store of Kvorum`);
+  const member = await findStoppedMember(nodeDisk, dataDir);
+  if (!member) throw new SalvageError(`data directory ${dataDir} contains no store of Kvorum`);
   const report = await withScratchFolder(target.folder.root, (scratch) =>
-    salvageStore({ folder, storeFolder, ...choices }, scratch, target),
+    salvageStore({ ...member, ...choices }, scratch, target),
   );
   for (const { file, reason } of report.corrected) toolLog("warn", "corrected a flipped bit", { file, reason });
   for (const dropped of report.dropped) process.stdout.write(`${droppedLine(dropped)}\n`);
@@ -67,7 +61,7 @@ export async function salvageDataDir(
 }
 
 async function salvageStore(
-  options: Pick<SalvageOptions, "folder" | "storeFolder"> & SalvageChoices,
+  options: StoppedMember & SalvageChoices,
   scratch: string,
   target: RestoreTarget,
 ): Promise<SalvageReport> {
@@ -87,7 +81,7 @@ async function salvageStore(
     return store;
   };
   try {
-    return await salvage({ ...options, disk: nodeDisk, source, openScratch }, target);
+    return await salvage({ ...options, source, openScratch }, target);
   } finally {
     for (const store of stores) await store.close();
     await reader.close();

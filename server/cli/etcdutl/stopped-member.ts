@@ -12,7 +12,7 @@ import { CommandError } from "../command-error.ts";
 import { returnFiles } from "./return-files.ts";
 
 /** The data directory and open store of a stopped member. */
-export interface StoppedMember {
+export interface LockedStore {
   readonly folder: DataFolder;
   readonly store: Store;
 }
@@ -34,7 +34,7 @@ const RETRY_MS = 50;
 export async function withStoppedMember<T>(
   dataDir: string,
   lockWait: LockWaitOptions,
-  work: (member: StoppedMember) => Promise<T>,
+  work: (member: LockedStore) => Promise<T>,
 ): Promise<T> {
   const folder = dataFolder(dataDir, undefined);
   await requireKvorumDataDir(folder);

@@ -1,6 +1,6 @@
 import { StateMachine } from "../../apply/state-machine.ts";
 import type { Store } from "../../backend/store.ts";
-import { runToCompletion } from "../../base/slices.ts";
+import { EntryApplier, MACHINE_OPTIONS } from "../stopped-member/entry-applier.ts";
 import { isUndecodable } from "../../proto/entry-request.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import { EntryType, type Entry } from "../../proto/raft-message.ts";
@@ -11,7 +11,6 @@ import { SEGMENT_BYTES } from "../../wal/wal.ts";
 import { EMPTY_CONF_STATE } from "../bootstrap/first-start.ts";
 import { checkDataFolder, DataFolderError, type DataFolder } from "../data-folder.ts";
 import type { OpenStore } from "../recovered.ts";
-import { applyEntry, MACHINE_OPTIONS } from "../restore/apply-remaining-log.ts";
 import { checkLogPositions, type FoundLog, type FoundStore } from "../safeguards/data-verdict.ts";
 import { hasDivergenceMarker } from "../safeguards/divergence-marker.ts";
 import { inspectData } from "../safeguards/inspect-data.ts";
@@ -29,7 +28,6 @@ import { stageEtcdDatabase, type StageOptions } from "./stage-etcd-database.ts";
 
 /** At its start, etcd allocates the rest of the current WAL segment and all of the next one. */
 const PREALLOCATED_SEGMENTS = 2;
-const FLUSH_BYTES = 256 * 1024;
 /** The member's flags are unknown. It checked its limit of learners before a proposal, and 2 s is the default TTL. */
 const REPLAY_OPTIONS = { ...MACHINE_OPTIONS, maxLearners: Infinity, minLeaseTtlSeconds: 2 };
 
@@ -165,17 +163,18 @@ async function applyMembershipChanges(store: Store, machine: StateMachine, log: 
   const isCommittedChange = ({ index, type }: Entry): boolean =>
     index <= log.hardState.commit && type !== EntryType.Normal;
   const count = 1 + log.entries.findLastIndex(isCommittedChange);
-  let { snapshot } = log;
-  for (const [place, entry] of log.entries.slice(0, count).entries()) {
-    let { confState = EMPTY_CONF_STATE } = snapshot;
+  if (count === 0) return log;
+  const applier = new EntryApplier({ machine, store, confState: log.snapshot.confState, sync: true });
+  for (const entry of log.entries.slice(0, count)) {
+    await applier.flushIfFull();
     machine.terms.record(entry);
     const change = confChangeOfEntry(entry);
-    if (change) confState = confStateAfter(confState, machine.applyConfChange(entry, change).effective);
-    else await applyEntry(store, machine, entry);
-    snapshot = { index: entry.index, term: entry.term, confState };
-    if (place < count - 1 && machine.buffer.bytes < FLUSH_BYTES) continue;
-    await store.write(runToCompletion(machine.seal(snapshot)), { sync: true });
-    machine.buffer.onFlushed();
+    if (change) {
+      const { effective } = machine.applyConfChange(entry, change);
+      applier.confState = confStateAfter(applier.confState ?? EMPTY_CONF_STATE, effective);
+    } else await applier.apply(entry);
   }
+  await applier.flush();
+  const snapshot = { index: machine.consistentIndex, term: machine.term, confState: applier.confState };
   return { ...log, snapshot, entries: log.entries.slice(count) };
 }

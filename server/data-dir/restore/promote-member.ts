@@ -5,15 +5,14 @@ import { encodeRevision } from "../../backend/revision.ts";
 import type { Store, StoreOperation } from "../../backend/store.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import { hexId, type Revision } from "../../base/ids.ts";
+import { findStoppedMember, openStoppedMember, type StoppedMember } from "../stopped-member/stopped-member.ts";
 import { IndexPageWriter } from "../../mvcc/index-page.ts";
 import { keyVersion } from "../../mvcc/key-version.ts";
 import type { BootstrapState, MemberIdentity } from "../bootstrap/bootstrap.ts";
-import { checkDataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
+import { checkDataFolder, type DataFolder } from "../data-folder.ts";
 import { isSameMember } from "../permits/permitted-member.ts";
-import { readStoreIdentity } from "../safeguards/identity-marker.ts";
 import { buildPages, emptyHead } from "../store/index-pages.ts";
 import { pageKey, readSavedIndexHeader, savedIndexHeaderRow } from "../store/saved-index.ts";
-import { applyRemainingLog } from "./apply-remaining-log.ts";
 import { bumpRows, newClusterRows } from "./new-cluster-rows.ts";
 import { createDataDirectory, type RestoreTarget } from "./restore-snapshot.ts";
 import { downgradeVersionRow, VERSION_ROWS } from "./version-rows.ts";
@@ -53,14 +52,16 @@ export interface PromotedData {
  * member's and `seenRevision`. A failure leaves everything as it was.
  */
 export async function promoteMember(source: PromotionSource, target: RestoreTarget): Promise<PromotedData> {
-  const from = await findStore(source, target);
+  const member = await findMember(source, target);
   let revision = 0;
   let lackedRevisions = 0;
   await createDataDirectory(target, async (_, path, identity) => {
-    const store = await source.cloneStore(from, path);
+    const store = await source.cloneStore(member.storeFolder, path);
     try {
       source.onStep("store-cloned");
-      const machine = await applyWholeLog(source, target, store);
+      const { machine, problem } = await openStoppedMember(member, store);
+      if (problem) throw problem;
+      if (machine.consistentIndex === 0) throw new ExplainedError("the member has not received the cluster's data");
       source.onStep("log-applied");
       lackedRevisions = Math.max(0, source.seenRevision - machine.mvcc.currentRevision);
       revision = machine.mvcc.currentRevision + lackedRevisions + target.bumpRevision;
@@ -77,25 +78,15 @@ export async function promoteMember(source: PromotionSource, target: RestoreTarg
   return { revision, lackedRevisions };
 }
 
-async function findStore({ folder, member }: PromotionSource, { disk }: RestoreTarget): Promise<string> {
+async function findMember({ folder, member }: PromotionSource, { disk }: RestoreTarget): Promise<StoppedMember> {
   await checkDataFolder(disk, folder);
-  const path = await newestStoreFolder(disk, folder);
-  if (path === undefined) throw new ExplainedError(`${folder.member} contains no store`);
-  const owner = await readStoreIdentity(disk, path);
-  if (owner && !isSameMember(owner, member))
-    throw new ExplainedError(`${path} belongs to member ${hexId(owner.selfId)} of cluster ${hexId(owner.clusterId)}`);
-  return path;
-}
-
-async function applyWholeLog(
-  { folder, member }: PromotionSource,
-  { disk }: RestoreTarget,
-  store: Store,
-): Promise<StateMachine> {
-  const { machine, failure } = await applyRemainingLog({ disk, folder, selfId: member.selfId }, store);
-  if (failure) throw failure;
-  if (machine.consistentIndex === 0) throw new ExplainedError("the member has not received the cluster's data");
-  return machine;
+  const found = await findStoppedMember(disk, folder.root);
+  if (!found) throw new ExplainedError(`${folder.member} contains no store`);
+  const { storeFolder, owner } = found;
+  if (!owner || isSameMember(owner, member)) return found;
+  throw new ExplainedError(
+    `${storeFolder} belongs to member ${hexId(owner.selfId)} of cluster ${hexId(owner.clusterId)}`,
+  );
 }
 
 /**

@@ -1,12 +1,10 @@
 import { join } from "node:path";
-import type { ClusterId, NodeId } from "../../base/ids.ts";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
 import type { Store, StoreScan } from "../../backend/store.ts";
+import { findStoppedMember, openStoppedMember, type StoppedMember } from "../stopped-member/stopped-member.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
-import { checkDataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
-import { readStoreIdentity } from "../safeguards/identity-marker.ts";
-import { applyRemainingLog } from "./apply-remaining-log.ts";
+import { checkDataFolder, type DataFolder } from "../data-folder.ts";
 
 /** The number of bytes to read or write at a time. */
 const CHUNK_BYTES = 256 * 1024;
@@ -23,11 +21,7 @@ export interface StoppedMemberOptions {
 
 /** All data that a stopped member has received. */
 export interface StoppedMemberData {
-  /**
-   * The member that owns the store. Undefined if the store has no readable marker file to identify it, as with a store
-   * from an earlier release.
-   */
-  readonly owner: { readonly selfId: NodeId; readonly clusterId: ClusterId } | undefined;
+  readonly owner: StoppedMember["owner"];
   /**
    * Why the most recent writes may be missing or wrong: the WAL was not applied to its end, or the member has
    * diverged. The name matches the field in the status of an EtcdBackup.
@@ -38,25 +32,17 @@ export interface StoppedMemberData {
   readonly close: () => Promise<void>;
 }
 
-/**
- * Reads a data directory without writing to it. Returns undefined if it holds no store.
- *
- * The WAL entries that the store has not yet applied are applied to a copy of the store. They include entries that are
- * not known to be committed, because the leader may have acknowledged them. If the WAL cannot be read, only the store
- * is used.
- */
+/** Reads a data directory through a copy of its store, without writing to it. Returns undefined if it holds no store. */
 export async function readStoppedMember(options: StoppedMemberOptions): Promise<StoppedMemberData | undefined> {
   const { disk, folder, scratch } = options;
   await checkDataFolder(disk, folder);
-  const path = await newestStoreFolder(disk, folder);
-  if (path === undefined) return undefined;
-  const owner = await readStoreIdentity(disk, path).catch(() => undefined);
-  await copyFiles(options, path, scratch);
+  const member = await findStoppedMember(disk, folder.root);
+  if (!member) return undefined;
+  await copyFiles(options, member.storeFolder, scratch);
   const store = await options.openStore(scratch);
   try {
-    const { failure } = await applyRemainingLog({ disk, folder, selfId: owner?.selfId }, store);
-    const logTrouble = failure?.message;
-    return { owner, logTrouble, database: () => streamDatabase(store), close: () => store.close() };
+    const logTrouble = (await openStoppedMember(member, store)).problem?.message;
+    return { owner: member.owner, logTrouble, database: () => streamDatabase(store), close: () => store.close() };
   } catch (error) {
     await store.close();
     throw error;

@@ -5,13 +5,10 @@ import type { Store, StoreOperation, StoreRow } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { compareBytes } from "../../base/bytes.ts";
+import { findStoppedMember, openStoppedMember } from "../stopped-member/stopped-member.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
-import { dataFolder, newestStoreFolder, type DataFolder } from "../data-folder.ts";
-import { hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
-import { readStoreIdentity, separateWalFolder } from "../safeguards/identity-marker.ts";
-import { applyRemainingLog } from "./apply-remaining-log.ts";
-import { restoreRows, type RestoreTarget } from "./restore-snapshot.ts";
-import { refusedSourceError } from "./source-problem.ts";
+import type { DataFolder } from "../data-folder.ts";
+import { RestoreError, restoreRows, type RestoreTarget } from "./restore-snapshot.ts";
 
 /** The number of bytes to read from a store at a time. */
 const READ_BYTES = 1024 * 1024;
@@ -34,21 +31,26 @@ export async function restoreStoppedMember(
   target: RestoreTarget,
   { folder, store, acceptsProblems }: RestoredMember,
 ): Promise<string | undefined> {
+  const member = must(await findStoppedMember(target.disk, folder.root), "an open store has a folder");
   const changes: Changes = new Map();
-  const problem = await applyLog(target, folder, withChanges(store, changes));
-  if (problem !== undefined && !acceptsProblems) throw refusedSourceError(problem);
+  const { problem } = await openStoppedMember(member, withChanges(store, changes));
+  if (problem && !acceptsProblems) throw refusedSourceError(problem.message);
   await restoreRows(target, changedRows(store, changes), folder.root);
-  return problem;
+  return problem?.message;
 }
 
-async function applyLog({ disk }: RestoreTarget, folder: DataFolder, store: Store): Promise<string | undefined> {
-  if (await hasEtcdDatabase(disk, folder)) return "etcd has written to it";
-  const identity = await readStoreIdentity(disk, must(await newestStoreFolder(disk, folder))).catch(() => undefined);
-  const source = { disk, folder: dataFolder(folder.root, separateWalFolder(identity)), selfId: identity?.selfId };
-  return (await applyRemainingLog(source, store)).failure?.message;
+/** Returns the error for a data directory whose restore may lack acknowledged writes, or hold wrong ones. */
+export function refusedSourceError(problem: string): RestoreError {
+  return new RestoreError(
+    `the source may lack acknowledged writes, or hold wrong data: ${problem}. Nothing was restored. If no better source ` +
+      "exists, accept this one with --skip-hash-check",
+  );
 }
 
-/** Returns a view of the store whose writes stay in `changes`. Its lookups see them, and its scans do not. */
+/**
+ * Returns a copy of the store that takes no space on a disk, because its writes stay in `changes`. Its lookups see them,
+ * and its scans do not.
+ */
 function withChanges(store: Store, changes: Changes): Store {
   return {
     ...storeMethods(store),

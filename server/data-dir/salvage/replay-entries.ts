@@ -1,22 +1,22 @@
 import { EntryFailure } from "../../apply/entry-failure.ts";
 import { operationOf, type Operation } from "../../apply/operation.ts";
-import { rowKey } from "../../backend/revision.ts";
 import type { RowStore } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import { LargeMap } from "../../base/large-map.ts";
-import { runToCompletion } from "../../base/slices.ts";
+import { EntryApplier, type EntryApplierOptions } from "../stopped-member/entry-applier.ts";
 import { isWithin } from "../../mvcc/key-range.ts";
 import { requestOfEntry } from "../../proto/entry-request.ts";
-import { decodeConfChange, decodeConfChangeV2 } from "../../proto/raft-codec-confchange.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import type { Entry } from "../../proto/raft-message.ts";
 import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
 import type { Survivors } from "./load-survivors.ts";
 import type { LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";
 import type { SalvageSource } from "./salvage-source.ts";
 import { touchedKeys } from "./touched-keys.ts";
+import { confChangeOfEntry } from "../../raft/conf-change.ts";
 
-const FLUSH_BYTES = 1024 * 1024;
+/** Ends an entry that needs a damaged record. */
+class DamagedRecordError extends Error {}
 
 export interface ReplayOptions {
   readonly source: SalvageSource;
@@ -32,24 +32,30 @@ export interface ReplayOptions {
  */
 export async function replayEntries(options: ReplayOptions, entries: readonly Entry[]): Promise<LargeMap<true>> {
   const { machine, state } = options.survivors;
-  const flush = async (): Promise<void> => {
-    const position = { index: machine.consistentIndex, term: machine.term, confState: state.confState };
-    await options.copy.write(runToCompletion(machine.seal(position)), { sync: false });
-    machine.buffer.onFlushed();
-  };
+  const recordsOf: EntryApplierOptions["recordsOf"] = (keys, rows) => intactRecords(options.source, keys, rows);
+  const applier = new EntryApplier({
+    machine,
+    store: options.copy,
+    confState: state.confState,
+    sync: false,
+    recordsOf,
+  });
   let applied = 0;
   for (const entry of entries) {
-    const request = requestOfEntry(entry);
+    const [request, change] = [requestOfEntry(entry), confChangeOfEntry(entry)];
     if (request && dependsOnLostData(options, operationOf(request))) break;
-    const isApplied = await applyEntry(options, entry, request).catch((error: unknown) => {
-      if (error instanceof EntryFailure) return false;
+    try {
+      if (change) machine.applyConfChange(entry, change);
+      // A member skips an entry that it cannot decode.
+      else await applier.apply(request ? entry : { ...entry, data: undefined });
+    } catch (error) {
+      if (error instanceof EntryFailure || error instanceof DamagedRecordError) break;
       throw error;
-    });
-    if (!isApplied) break;
+    }
     applied++;
-    if (machine.buffer.bytes >= FLUSH_BYTES) await flush();
+    await applier.flushIfFull();
   }
-  await flush();
+  await applier.flush();
   const changed = new LargeMap<true>();
   for (const entry of entries.slice(applied)) addChangedKeys(options.survivors, entry, changed);
   return changed;
@@ -68,29 +74,14 @@ function dependsOnLostData({ survivors, lostKeys }: ReplayOptions, operation: Op
   );
 }
 
-/** Returns false if the entry needs a damaged record. Such an entry has changed nothing yet. */
-async function applyEntry(
-  { source, copy, survivors }: ReplayOptions,
-  entry: Entry,
-  request: InternalRaftRequest | undefined,
-): Promise<boolean> {
-  const { type, data } = entry;
-  if (type !== EntryType.Normal) {
-    survivors.machine.applyConfChange(
-      entry,
-      type === EntryType.ConfChange ? decodeConfChange(data) : decodeConfChangeV2(data),
-    );
-    return true;
-  }
-  const steps = survivors.machine.apply(entry, request, { nowMs: 0, hasWaitingRequest: false });
-  for (let step = steps.next(); !step.done;) {
-    const keys = typeof step.value === "object" ? step.value.map(rowKey) : undefined;
-    const rows = keys && (await copy.getMany(keys)).map((row, index) => [must(keys[index]), must(row)] as const);
-    const records = rows && (await source.readRecords(rows));
-    if (records?.some(({ expectedCrc }) => expectedCrc !== undefined) === true) return false;
-    step = steps.next(records?.map(({ value }) => value));
-  }
-  return true;
+async function intactRecords(
+  source: SalvageSource,
+  keys: readonly Uint8Array[],
+  rows: readonly Uint8Array[],
+): Promise<readonly Uint8Array[]> {
+  const records = await source.readRecords(rows.map((row, index) => [must(keys[index]), row] as const));
+  if (records.some(({ expectedCrc }) => expectedCrc !== undefined)) throw new DamagedRecordError();
+  return records.map(({ value }) => value);
 }
 
 function addChangedKeys({ machine }: Survivors, entry: Entry, changed: LargeMap<true>): void {

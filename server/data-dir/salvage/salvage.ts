@@ -3,23 +3,18 @@ import type { CopiedRows, SurvivingRow } from "../../backend/damaged-rows.ts";
 import { decodeRevision } from "../../backend/revision.ts";
 import type { RowStore } from "../../backend/store.ts";
 import { byteString } from "../../base/byte-string.ts";
+import type { Index } from "../../base/ids.ts";
+import { refusedSourceError } from "../restore/restore-stopped-member.ts";
+import { divergenceOf, type StoppedMember } from "../stopped-member/stopped-member.ts";
 import { decodeRecord } from "../../mvcc/record-codec.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
-import type { Disk } from "../../ports/disk.ts";
 import type { Entry } from "../../proto/raft-message.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 import { WalError } from "../../wal/wal-error.ts";
 import { initialState, type BootstrapState } from "../bootstrap/bootstrap.ts";
-import type { DataFolder } from "../data-folder.ts";
 import { RestoreError, restoreRows, type RestoreTarget } from "../restore/restore-snapshot.ts";
-import { divergenceOf, refusedSourceError } from "../restore/source-problem.ts";
 import { EMPTY_ORIGIN } from "../safeguards/data-origin.ts";
-import {
-  readLogIdentity,
-  readStoreIdentity,
-  separateWalFolder,
-  type StoreIdentity,
-} from "../safeguards/identity-marker.ts";
+import { readLogIdentity, readStoreIdentity, separateWalFolder } from "../safeguards/identity-marker.ts";
 import { lostCurrentRecords, selectKeys, type Dropped, type Selection } from "./dropped-data.ts";
 import { entriesAfter } from "./entries-after.ts";
 import { loadSurvivors, type Survivors } from "./load-survivors.ts";
@@ -27,11 +22,7 @@ import { replayEntries } from "./replay-entries.ts";
 import { SalvageError } from "./salvage-error.ts";
 import { survivingRows, type SalvageSource } from "./salvage-source.ts";
 
-export interface SalvageOptions {
-  readonly disk: Disk;
-  /** The damaged data directory, which is only read, and its newest store. */
-  readonly folder: DataFolder;
-  readonly storeFolder: string;
+export interface SalvageOptions extends StoppedMember {
   readonly source: SalvageSource;
   /** Opens an empty temporary store, which the caller closes and removes. */
   readonly openScratch: () => Promise<RowStore>;
@@ -62,14 +53,13 @@ interface Basis {
  * no history. `target.bumpRevision` is added to the highest revision that the source may have reached.
  */
 export async function salvage(options: SalvageOptions, target: RestoreTarget): Promise<SalvageReport> {
-  const { disk, storeFolder, source } = options;
-  const owner = await readStoreIdentity(disk, storeFolder).catch(() => undefined);
-  const { copy, corrected, survivors, entries } = await chooseBasis(options, owner);
+  const { source } = options;
+  const { copy, corrected, survivors, entries } = await chooseBasis(options);
   const lostCurrent = lostCurrentRecords(survivors);
   const unapplied = await replayEntries({ source, copy, survivors, lostKeys: lostCurrent }, entries);
   const selection = selectKeys(survivors, lostCurrent, unapplied);
   const { lostSpans, machine } = survivors;
-  const problem = divergenceOf(machine, owner?.selfId);
+  const problem = divergenceOf(options, machine);
   if (problem !== undefined && !options.acceptsProblems) throw refusedSourceError(problem);
   const highest = lostSpans.reduce((newest, { to }) => Math.max(newest, to), machine.mvcc.currentRevision);
   const skippedEntries = (entries.at(-1)?.index ?? machine.consistentIndex) - machine.consistentIndex;
@@ -87,40 +77,48 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
  * Starts from the store. If its damage has an unknown extent and the WAL still begins with the cluster's first entry,
  * starts from an empty store instead, which loses nothing.
  */
-async function chooseBasis(options: SalvageOptions, identity: StoreIdentity | undefined): Promise<Basis> {
-  const { disk, storeFolder, source, openScratch } = options;
-  const wal = await findWal(options, identity);
-  const load = async (copy: RowStore, { lost, corrected }: CopiedRows): Promise<Basis> => {
-    const survivors = await loadSurvivors(source, copy, lost);
-    const { index, term } = survivors.state;
-    if (index < (identity?.bornAt ?? 0)) throw new SalvageError(`${storeFolder} has lost the data that it began with`);
-    const position = { index, term, isFreshSnapshot: index === identity?.bornAt };
-    return { copy, corrected, survivors, entries: await entriesAfter(disk, wal, position) };
-  };
-  const copy = await openScratch();
-  const fromStore = await source
+async function chooseBasis(options: SalvageOptions): Promise<Basis> {
+  await checkWalOwner(options);
+  const copy = await options.openScratch();
+  const fromStore = await options.source
     .copyRows(copy)
-    .then((copied) => load(copy, copied))
+    .then((copied) => loadBasis(options, copy, copied))
     .catch(toSalvageError);
-  if (!(fromStore instanceof SalvageError) && isLossKnown(fromStore.survivors)) return fromStore;
-  const fromWal = await load(await openScratch(), { lost: [], corrected: [] }).catch(toSalvageError);
-  const storeIndex = fromStore instanceof SalvageError ? 1 : fromStore.survivors.state.index;
-  // A restored cluster's WAL also begins with entry 1, but lacks the snapshot's keys and users. A marker file that a
-  // start has re-created does not show the restore, and has no origin.
-  const beganEmpty = identity?.origin === EMPTY_ORIGIN;
-  if (beganEmpty && !(fromWal instanceof SalvageError) && fromWal.entries.length >= storeIndex) return fromWal;
-  if (fromStore instanceof SalvageError) throw fromStore;
-  return fromStore;
+  if (fromStore instanceof SalvageError) {
+    const fromWal = await basisFromWal(options, 1);
+    if (!fromWal) throw fromStore;
+    return fromWal;
+  }
+  if (isLossKnown(fromStore.survivors)) return fromStore;
+  return (await basisFromWal(options, fromStore.survivors.state.index)) ?? fromStore;
 }
 
-/** Returns the folder of the store's WAL. Another member may have taken over a folder outside the data directory. */
-async function findWal({ disk, folder }: SalvageOptions, identity: StoreIdentity | undefined): Promise<string> {
-  const wal = separateWalFolder(identity);
-  if (wal === undefined) return folder.wal;
-  const found = await readLogIdentity(disk, wal).catch(() => undefined);
-  if (!found || found.logId === identity?.logId) return wal;
+/** Returns an empty store with the whole WAL, if the WAL has every write up to `index`. */
+async function basisFromWal(options: SalvageOptions, index: Index): Promise<Basis | undefined> {
+  // A restored cluster's WAL also begins with entry 1, but lacks the snapshot's keys and users. A marker file that a
+  // start has re-created does not show the restore, and has no origin.
+  if (options.owner?.origin !== EMPTY_ORIGIN) return undefined;
+  const empty = await options.openScratch();
+  const basis = await loadBasis(options, empty, { lost: [], corrected: [] }).catch(toSalvageError);
+  return basis instanceof SalvageError || basis.entries.length < index ? undefined : basis;
+}
+
+async function loadBasis(options: SalvageOptions, copy: RowStore, { lost, corrected }: CopiedRows): Promise<Basis> {
+  const { disk, folder, storeFolder, owner, source } = options;
+  const survivors = await loadSurvivors(source, copy, lost);
+  const { index, term } = survivors.state;
+  if (index < (owner?.bornAt ?? 0)) throw new SalvageError(`${storeFolder} has lost the data that it began with`);
+  const position = { index, term, isFreshSnapshot: index === owner?.bornAt };
+  return { copy, corrected, survivors, entries: await entriesAfter(disk, folder.wal, position) };
+}
+
+/** Another member may have taken over a WAL folder outside the data directory. */
+async function checkWalOwner({ disk, folder, owner }: SalvageOptions): Promise<void> {
+  if (separateWalFolder(owner) === undefined) return;
+  const found = await readLogIdentity(disk, folder.wal).catch(() => undefined);
+  if (!found || found.logId === owner?.logId) return;
   throw new SalvageError(
-    `the WAL in ${wal} belongs to another data directory`,
+    `the WAL in ${folder.wal} belongs to another data directory`,
     "Put this directory's WAL back there, or restore a snapshot",
   );
 }

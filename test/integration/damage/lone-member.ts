@@ -6,7 +6,7 @@ import { StateMachine } from "../../../server/apply/state-machine.ts";
 import type { Store, StoreOperation } from "../../../server/backend/store.ts";
 import { must } from "../../../server/base/assert.ts";
 import { dataFolder, newestStoreFolder } from "../../../server/data-dir/data-folder.ts";
-import { MACHINE_OPTIONS } from "../../../server/data-dir/restore/apply-remaining-log.ts";
+import { MACHINE_OPTIONS } from "../../../server/data-dir/stopped-member/entry-applier.ts";
 import { loadStore } from "../../../server/data-dir/store/load-store.ts";
 import { pageKey, savedIndexHeaderRow } from "../../../server/data-dir/store/saved-index.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";

@@ -17,7 +17,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
     name: "guard-promote-after-failure",
     rule: "A member whose log cannot be applied to its end is not promoted.",
     file: "server/data-dir/restore/promote-member.ts",
-    find: "  if (failure) throw failure;\n",
+    find: "      if (problem) throw problem;\n",
     replace: "",
     tests: "test/unit/data-dir/restore/promote-member.test.ts",
   },

@@ -14,8 +14,8 @@ import { inspectEtcdData, isEtcdDataDir } from "../../../../server/data-dir/conv
 import { dataFolder, type DataFolder } from "../../../../server/data-dir/data-folder.ts";
 import { recover } from "../../../../server/data-dir/recover.ts";
 import type { Recovered } from "../../../../server/data-dir/recovered.ts";
-import { applyEntry } from "../../../../server/data-dir/restore/apply-remaining-log.ts";
 import { scanRows } from "../../../../server/data-dir/restore/read-stopped-member.ts";
+import { EntryApplier } from "../../../../server/data-dir/stopped-member/entry-applier.ts";
 import { encodeWalMetadata } from "../../../../server/data-dir/wal-survey.ts";
 import type { PeerCalls } from "../../../../server/ports/network.ts";
 import { InternalRaftRequestSchema } from "../../../../server/proto/gen/raft_internal_pb.js";
@@ -121,7 +121,7 @@ export class ConversionHost {
     for (const entry of entries) {
       const change = confChangeOfEntry(entry);
       if (change) machine.applyConfChange(entry, change);
-      else await applyEntry(store, machine, entry);
+      else await new EntryApplier({ machine, store }).apply(entry);
     }
     const position = { index: machine.consistentIndex, term: machine.term, confState: undefined };
     const version = machine.membership.clusterVersion ?? "";

@@ -1,3 +1,4 @@
+import { basename } from "node:path";
 import { expect, test } from "vitest";
 import { bucketKey, bucketRange, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../../../server/backend/buckets.ts";
 import { uint64Bytes } from "../../../../server/backend/uint64.ts";
@@ -47,7 +48,7 @@ test.each([undefined, "/wal"])("a restore has the history and the leases after t
 });
 
 test("a restore applies the whole WAL to an empty store, and a comparison sees a large write before it", async () => {
-  const large = "x".repeat(300_000);
+  const large = "x".repeat(1_100_000);
   const logged = [put("a", large), txn([hasValue("a", large)], [put("a", "equal")]), { authRoleAdd: { name: "r" } }];
   const { machine, values } = await restore({ ...(await stoppedMember([], logged)), rows: [] });
   expect(values).toEqual({ a: "equal" });
@@ -60,9 +61,14 @@ const overwrite = (fileOf) => async (member) => {
   await member.disk.remove(fileOf(member));
   await writeDurableFile(member.disk, fileOf(member), "something else");
 };
+/** etcd can start only where the store is directly in `member`, as in an older format. */
+async function letEtcdWrite(member) {
+  await member.disk.rename(member.storeFolder, `${member.folder.member}/${basename(member.storeFolder)}`);
+  await overwrite(({ folder }) => etcdDatabasePath(folder))(member);
+}
 
 test.each([
-  ["etcd has written to it", [], overwrite(({ folder }) => etcdDatabasePath(folder)), "stored"],
+  ["etcd has written to it", [], letEtcdWrite, "stored"],
   ["kvorum.json cannot be used", [], overwrite(({ storeFolder }) => `${storeFolder}/kvorum.json`), "stored"],
   ["has lost its WAL", [], ({ disk }) => disk.remove("/wal"), "stored"],
   ["which the other members failed to apply", [], ({ rows }) => rows.push(DIVERGED_ROW), "logged"],

@@ -4,6 +4,7 @@ import { decodeRevision, rowKey } from "../../../../server/backend/revision.ts";
 import { encodePointer } from "../../../../server/backend/value-pointer.ts";
 import { crc32c } from "../../../../server/base/crc32c.ts";
 import { salvage } from "../../../../server/data-dir/salvage/salvage.ts";
+import { findStoppedMember } from "../../../../server/data-dir/stopped-member/stopped-member.ts";
 import { readSurvivingRecords } from "../../../../server/value-files/read-surviving-records.ts";
 import { parseValueFileName } from "../../../../server/value-files/value-file-options.ts";
 import { CountingStore, restoreTarget, stoppedMember, valuesOf } from "../stopped-member.ts";
@@ -47,13 +48,19 @@ export async function damagedMember({ stored, logged = [], records = {}, lost = 
     },
     readRecords: (rows) => readSurvivingRecords(reader, "", rows),
   };
-  return { ...member, source, openScratch: async () => new CountingStore(), keepsIdentity: false };
+  return {
+    ...member,
+    owner: member.identity,
+    source,
+    openScratch: async () => new CountingStore(),
+    keepsIdentity: false,
+  };
 }
 
 /** Salvages a member. `dropped` has a line for each item of the report, and `revision` is without the bump. */
 export async function salvageMember(member) {
   const target = restoreTarget(undefined, { bumpRevision: BUMP });
-  const report = await salvage(member, target);
+  const report = await salvage({ ...member, ...(await findStoppedMember(member.disk, "/old")) }, target);
   const machine = await target.load();
   return {
     report,
