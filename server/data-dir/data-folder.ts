@@ -3,8 +3,8 @@ import { basename, dirname, join } from "node:path";
 import type { Index } from "../base/ids.ts";
 import { DamageError, type Damage } from "../ports/damage-error.ts";
 import type { Disk } from "../ports/disk.ts";
-import { readSmallFile, writeDurableFile } from "./durable-file.ts";
-import { makeDurableFolder } from "./durable-folder.ts";
+import { readSmallFile, writeDurableFile } from "../files/durable-file.ts";
+import { makeDurableFolder } from "../files/durable-folder.ts";
 import {
   ensureEtcdGuard,
   etcdDatabasePath,

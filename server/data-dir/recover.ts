@@ -32,7 +32,7 @@ import {
   type FoundStore,
   type PositionVerdict,
 } from "./safeguards/data-verdict.ts";
-import { makeDurableFolder } from "./durable-folder.ts";
+import { makeDurableFolder } from "../files/durable-folder.ts";
 import { firstStart, EMPTY_CONF_STATE, makeStore } from "./bootstrap/first-start.ts";
 import { checkForceNewCluster, recordForceNewCluster } from "./safeguards/force-guard.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";

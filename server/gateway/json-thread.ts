@@ -1,14 +1,9 @@
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { isBorrowedBuffer } from "../base/buffer-pool.ts";
 import { must } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { Heap } from "../base/heap.ts";
-
-/** The worker's module, which is a TypeScript file in the repository and a JavaScript file in the build. */
-const WORKER_FILE = new URL(
-  import.meta.url.endsWith(".ts") ? "./json-thread-worker.ts" : "./json-thread-worker.js",
-  import.meta.url,
-);
+import { startWorker } from "../threads/start-worker.ts";
 
 /** A message to convert. A string is JSON. Bytes are protobuf, and their buffer may be transferred to the worker. */
 export interface JsonJob {
@@ -88,7 +83,7 @@ export class JsonThread {
   }
 
   #start(): Worker {
-    const worker = new Worker(WORKER_FILE);
+    const worker = startWorker("json-thread-worker");
     worker.unref();
     worker.on("message", (result: JsonResult) => {
       this.#finishCurrent().resolve(result);

@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown, type InputOptions, type OutputOptions, type Plugin } from "rolldown";
+import { WORKERS } from "../../server/threads/start-worker.ts";
 import { BUNDLED_PACKAGES_FILE, bundledPackages } from "./bundled-packages.ts";
 import { LICENSES_FILE, thirdPartyLicenses } from "./third-party-licenses.ts";
 import { unbundledImports } from "./unbundled-imports.ts";
@@ -98,12 +99,7 @@ const SERVER: Program = {
     etcdutl: "server/cli/etcdutl-main",
     kvorum: "server/cli/kvorum-main",
     "compiled-program": "server/host/v8/compiled-program",
-    "decode-policy-worker": "server/main/policy/decode-policy-worker",
-    "hash-thread-worker": "server/cli/etcdutl/hash-thread-worker",
-    "io-thread-worker": "server/main/io-threads/io-thread-worker",
-    "json-thread-worker": "server/gateway/json-thread-worker",
-    "password-hasher-worker": "server/host/credentials/password-hasher-worker",
-    "read-thread-worker": "server/host/store/read-thread-worker",
+    ...WORKERS,
   },
   libraries: ["yaml"],
   // CommonJS, because V8 can export the bytecode that it has compiled at run time only for scripts, not for ES modules.

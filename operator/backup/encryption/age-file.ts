@@ -1,8 +1,9 @@
+import { replaceFile } from "../../../server/files/durable-file.ts";
 import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 import { decrypterFor, encrypterFor, isWrongKey } from "./age-cipher.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
 import { spool, writeChunks, type SpooledFile } from "../snapshot/spool.ts";
-import { readChunks, replaceFile } from "../snapshot/replace-file.ts";
+import { readChunks } from "../snapshot/read-chunks.ts";
 
 /**
  * Replaces a file with its encrypted version. The result is in the age format, so the `age` tool can decrypt it without
@@ -15,7 +16,7 @@ export async function encryptInPlace(
 ): Promise<SpooledFile> {
   const encrypter = encrypterFor(recipient);
   const ciphertext = await encrypter.encrypt(ReadableStream.from(readChunks(file)));
-  return replaceFile(disk, file, (tempPath) => spool(disk, tempPath, ciphertext));
+  return replaceFile(disk, file.path, (tempPath) => spool(disk, tempPath, ciphertext));
 }
 
 /**
@@ -32,5 +33,5 @@ export async function decryptInPlace(
     if (isWrongKey(error)) return undefined;
     throw error;
   });
-  return plaintext && (await replaceFile(disk, file, (tempPath) => writeChunks(disk, tempPath, plaintext))).file;
+  return plaintext && (await replaceFile(disk, file.path, (tempPath) => writeChunks(disk, tempPath, plaintext))).file;
 }

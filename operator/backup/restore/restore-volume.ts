@@ -1,6 +1,7 @@
 import { join } from "node:path";
+import { writeDurableFile } from "../../../server/files/durable-file.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
-import { makeDurableFolder } from "../../../server/data-dir/durable-folder.ts";
+import { makeDurableFolder } from "../../../server/files/durable-folder.ts";
 import type { RestoredMarker } from "../../types/restore/restored-marker.ts";
 import { JobError } from "../job/job-error.ts";
 
@@ -71,14 +72,14 @@ export class RestoreVolume {
   /** Marks the volume's contents as belonging to this restore, and removes the partial data of an earlier restore. */
   async begin(): Promise<void> {
     await makeDurableFolder(this.#disk, this.#root);
-    await this.#writeAtomically(RESTORING_FILE, "{}\n");
+    await writeDurableFile(this.#disk, join(this.#root, RESTORING_FILE), "{}\n");
     await this.#removePartialData();
   }
 
   /** Writes the marker that describes the restored data. Call it once the data is on disk. */
   async finish(marker: RestoredMarker): Promise<void> {
     await this.#disk.remove(join(this.#root, SNAPSHOT_FILE));
-    await this.#writeAtomically(RESTORED_FILE, `${JSON.stringify(marker, undefined, 2)}\n`);
+    await writeDurableFile(this.#disk, join(this.#root, RESTORED_FILE), `${JSON.stringify(marker, undefined, 2)}\n`);
     await this.#disk.remove(join(this.#root, RESTORING_FILE));
     await this.#disk.syncFolder(this.#root);
   }
@@ -120,20 +121,6 @@ export class RestoreVolume {
     } finally {
       await file.close();
     }
-  }
-
-  async #writeAtomically(name: string, text: string): Promise<void> {
-    const path = join(this.#root, name);
-    await this.#disk.remove(`${path}.new`);
-    const file = await this.#disk.open(`${path}.new`, "create");
-    try {
-      await file.write([new TextEncoder().encode(text)], 0);
-      await file.datasync();
-    } finally {
-      await file.close();
-    }
-    await this.#disk.rename(`${path}.new`, path);
-    await this.#disk.syncFolder(this.#root);
   }
 }
 

@@ -1,7 +1,8 @@
 import { pipeline, type Transform } from "node:stream";
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
+import { replaceFile } from "../../../server/files/durable-file.ts";
 import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
-import { CHUNK_BYTES, readChunks, replaceFile } from "./replace-file.ts";
+import { CHUNK_BYTES, readChunks } from "./read-chunks.ts";
 import { spool, writeChunks, type SpooledFile } from "./spool.ts";
 
 /** The largest window that `zstd --long` can use, 2 GiB. The decoder allocates only what a frame asks for. */
@@ -10,14 +11,14 @@ const MAX_WINDOW_LOG = 31;
 /** Replaces a file with one zstd frame, which the `zstd` tool can check and decompress without Kvorum. */
 export function compressInPlace(disk: Disk, file: DiskFile): Promise<SpooledFile> {
   const compressor = createZstdCompress({ chunkSize: CHUNK_BYTES, params: { [constants.ZSTD_c_checksumFlag]: 1 } });
-  return replaceFile(disk, file, (tempPath) => spool(disk, tempPath, transformed(file, compressor)));
+  return replaceFile(disk, file.path, (tempPath) => spool(disk, tempPath, transformed(file, compressor)));
 }
 
 /** Replaces a compressed file with its content, and returns the new size. */
 export async function decompressInPlace(disk: Disk, file: DiskFile): Promise<number> {
   const params = { [constants.ZSTD_d_windowLogMax]: MAX_WINDOW_LOG };
   const chunks = transformed(file, createZstdDecompress({ chunkSize: CHUNK_BYTES, params }));
-  const written = await replaceFile(disk, file, (tempPath) => writeChunks(disk, tempPath, chunks));
+  const written = await replaceFile(disk, file.path, (tempPath) => writeChunks(disk, tempPath, chunks));
   await written.file.close();
   return written.sizeBytes;
 }

@@ -1,6 +1,7 @@
 import { join } from "node:path";
+import { replaceFile } from "../../../server/files/durable-file.ts";
 import { fileStats } from "../../../server/host/disk/file-stats.ts";
-import { makeDurableFolder } from "../../../server/data-dir/durable-folder.ts";
+import { makeDurableFolder } from "../../../server/files/durable-folder.ts";
 import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";
 import { diskErrorMessage } from "../job/disk-error-message.ts";
@@ -50,15 +51,11 @@ export class VolumeStore implements ObjectStore {
       }
       const folder = join(path, "..");
       await makeDurableFolder(this.#disk, folder);
-      await this.#disk.remove(path + PARTIAL_SUFFIX);
-      await this.#requireSpace(key, source);
-      try {
-        await this.#write(path + PARTIAL_SUFFIX, source);
-        await this.#disk.rename(path + PARTIAL_SUFFIX, path);
-      } catch (error) {
-        await this.#disk.remove(path + PARTIAL_SUFFIX).catch(() => undefined);
-        throw error;
-      }
+      const write = async (partialPath: string): Promise<void> => {
+        await this.#requireSpace(key, source);
+        await this.#write(partialPath, source);
+      };
+      await replaceFile(this.#disk, path, write, path + PARTIAL_SUFFIX);
       await this.#disk.syncFolder(folder);
     });
     return { parts: 1 };

@@ -1,13 +1,7 @@
 import { once } from "node:events";
-import { Worker } from "node:worker_threads";
 import type { DiskFile } from "../../ports/disk.ts";
 import { hashFilePrefix } from "../../snapshot/snapshot-file.ts";
-
-/** The worker's module, which is TypeScript in the repository and JavaScript in the build. */
-const WORKER_FILE = new URL(
-  import.meta.url.endsWith(".ts") ? "./hash-thread-worker.ts" : "./hash-thread-worker.js",
-  import.meta.url,
-);
+import { startWorker } from "../../threads/start-worker.ts";
 
 export interface HashJob {
   readonly path: string;
@@ -20,7 +14,7 @@ export interface HashJob {
  */
 export async function hashInThread(file: DiskFile, bytes: number): Promise<Uint8Array> {
   try {
-    const worker = new Worker(WORKER_FILE, { workerData: { path: file.path, bytes } satisfies HashJob });
+    const worker = startWorker("hash-thread-worker", { workerData: { path: file.path, bytes } satisfies HashJob });
     const [hash] = (await once(worker, "message")) as [Uint8Array];
     return hash;
   } catch {

@@ -16,7 +16,7 @@ import {
   type DataFolder,
 } from "../data-folder.ts";
 import { EMPTY_ORIGIN, type DataOrigin } from "../safeguards/data-origin.ts";
-import { makeDurableFolder } from "../durable-folder.ts";
+import { makeDurableFolder } from "../../files/durable-folder.ts";
 import {
   newLogIdentity,
   readLogIdentity,

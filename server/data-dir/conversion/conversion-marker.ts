@@ -1,7 +1,7 @@
 import type { Index } from "../../base/ids.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { DataFolderError, NewerFormatError, type DataFolder } from "../data-folder.ts";
-import { readSmallFile, writeDurableFile } from "../durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 import { conversionMarkerPath, hasConversionMarker } from "../safeguards/etcd-guard.ts";
 
 const FORMAT_VERSION = 2;

@@ -5,7 +5,7 @@ import { formatMinorVersion } from "../../base/minor-version.ts";
 import type { Random } from "../../base/prng.ts";
 import { ExplainedError } from "../../base/explained-error.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { readSmallFile, writeDurableFile } from "../durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 import type { OpenStore } from "../recovered.ts";
 import { etcdDatabasePath } from "../safeguards/etcd-guard.ts";
 import { newLogIdentity, writeStoreIdentity } from "../safeguards/identity-marker.ts";

@@ -8,7 +8,7 @@ import { databaseBytes, databaseChunks, layOutDatabase, type RowBatches } from "
 import { encodeSnapFile, snapFileName } from "../../snapshot/snap-file.ts";
 import type { ShortLog } from "../../wal/log-tail.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { writeDurableFile } from "../durable-file.ts";
+import { writeDurableFile } from "../../files/durable-file.ts";
 import { scanRows } from "../restore/read-stopped-member.ts";
 import { stagedPaths } from "./staged-files.ts";
 

@@ -4,7 +4,7 @@ import { messageOf } from "../../base/message-of.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { Divergence } from "../../ports/log.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { writeDurableFile } from "../durable-file.ts";
+import { writeDurableFile } from "../../files/durable-file.ts";
 import type { RecoverOptions } from "../recovered.ts";
 
 const FORMAT_VERSION = 1;

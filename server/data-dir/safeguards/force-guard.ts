@@ -3,7 +3,7 @@ import { hexId, NO_NODE, type ClusterId } from "../../base/ids.ts";
 import type { PeerAddress } from "../../ports/network.ts";
 import type { EntryId } from "../../raft/log.ts";
 import { BootstrapError } from "../bootstrap/bootstrap.ts";
-import { writeDurableFile } from "../durable-file.ts";
+import { writeDurableFile } from "../../files/durable-file.ts";
 import { readableMembers } from "./readable-members.ts";
 import type { RecoverOptions } from "../recovered.ts";
 

@@ -5,7 +5,7 @@ import type { Disk } from "../../ports/disk.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
 import { damagedFolderError, NewerFormatError } from "../data-folder.ts";
 import type { DataOrigin } from "./data-origin.ts";
-import { readSmallFile, writeDurableFile } from "../durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 import { parseHexId } from "../permits/permit.ts";
 
 /** The marker file that ties a store to its WAL. Both folders have one. etcd's tools and LevelDB ignore it. */

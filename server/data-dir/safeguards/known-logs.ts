@@ -3,7 +3,7 @@ import { hexId, type Index, type NodeId } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { readSmallFile, writeDurableFile } from "../durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 
 /**
  * The file has the form `{"MEMBER_ID": "LOG_ID", …, "first": {"MEMBER_ID": "LOG_ID", …}, "applied": {"MEMBER_ID":

@@ -5,7 +5,7 @@ import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { PastRemoval, RemovalDispute } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { readSmallFile, writeDurableFile } from "../durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 
 const REMOVED_FILE = "removed.json";
 /**

@@ -1,9 +1,10 @@
 import { hash as digest } from "node:crypto";
 import { availableParallelism } from "node:os";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { assert } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { PasswordHasher } from "../../ports/password-hasher.ts";
+import { startWorker } from "../../threads/start-worker.ts";
 import { after } from "../../timers/after.ts";
 
 /**
@@ -23,11 +24,6 @@ const POLL_INTERVAL_MS = 1000;
  * comparison can take days.
  */
 const MAX_RUN_MS = 60_000;
-/** The worker's module, which is TypeScript in the repository and JavaScript in the build. */
-const WORKER_FILE = new URL(
-  import.meta.url.endsWith(".ts") ? "./password-hasher-worker.ts" : "./password-hasher-worker.js",
-  import.meta.url,
-);
 
 /** A request to the worker. */
 export type HashingJob =
@@ -145,7 +141,7 @@ export class WorkerPasswordHasher implements PasswordHasher {
   }
 
   #startWorker(): Worker {
-    const worker = new Worker(WORKER_FILE);
+    const worker = startWorker("password-hasher-worker");
     worker.unref();
     worker.on("message", (result: HashingResult) => {
       const finishedJob = this.#runningJobs.get(worker);

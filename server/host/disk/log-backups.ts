@@ -1,8 +1,10 @@
 import { createReadStream, createWriteStream, readdirSync, renameSync, rmSync } from "node:fs";
-import { rename, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
+import { replaceFile } from "../../files/durable-file.ts";
+import { nodeDisk } from "./node-disk.ts";
 
 /** The retention, naming and compression settings for rotated log files. */
 export interface BackupRules {
@@ -86,15 +88,14 @@ function compressLater(file: string): void {
   if (compressing.has(file)) return;
   compressing.add(file);
   compressionQueue = compressionQueue.then(async () => {
-    const tempPath = `${file}${GZIP_SUFFIX}.new`;
-    await compress(file, tempPath).catch(() => rm(tempPath, { force: true }).catch(() => undefined));
+    await compress(file).catch(() => undefined);
     compressing.delete(file);
   });
 }
 
-/** Compresses into a temporary file and then renames it, so that an incomplete file never has the final name. */
-async function compress(file: string, tempPath: string): Promise<void> {
-  await pipeline(createReadStream(file), createGzip(), createWriteStream(tempPath, { mode: 0o600 }));
-  await rename(tempPath, file + GZIP_SUFFIX);
+async function compress(file: string): Promise<void> {
+  await replaceFile(nodeDisk, file + GZIP_SUFFIX, (temporaryPath) =>
+    pipeline(createReadStream(file), createGzip(), createWriteStream(temporaryPath, { mode: 0o600 })),
+  );
   await rm(file);
 }

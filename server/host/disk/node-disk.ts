@@ -7,6 +7,7 @@ import { holdProcessLock } from "./process-lock.ts";
 /** Only the owner may access the data, as with etcd's PrivateFileMode and PrivateDirMode. */
 const FILE_MODE = 0o600;
 const FOLDER_MODE = 0o700;
+const READABLE_FILE_MODE = 0o644;
 /** POSIX's IOV_MAX. A write with more buffers is split into several calls. */
 const MAX_BUFFERS_PER_CALL = 1024;
 /**
@@ -34,10 +35,7 @@ const OPEN_FLAGS = {
  * The `Disk` port on the local file system. Calls run in libuv's thread pool, so the event loop does not wait for I/O.
  */
 export const nodeDisk: Disk = {
-  async open(file, mode) {
-    const descriptor = await callFs<number>("open", file, (done) => fs.open(file, OPEN_FLAGS[mode], FILE_MODE, done));
-    return new NodeFile(file, descriptor);
-  },
+  open: (file, mode) => openFile(file, mode, FILE_MODE),
   async list(folder) {
     const names = await callFs<string[]>("list", folder, (done) => fs.readdir(folder, done));
     return names.toSorted((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)));
@@ -76,6 +74,14 @@ export const nodeDisk: Disk = {
   },
   lock: (file) => holdProcessLock(path.resolve(file)),
 };
+
+/** Creates files that every user may read, as LevelDB does. A member can then read one that root has written. */
+export const readableFilesDisk: Disk = { ...nodeDisk, open: (file, mode) => openFile(file, mode, READABLE_FILE_MODE) };
+
+async function openFile(file: string, mode: keyof typeof OPEN_FLAGS, permissions: number): Promise<DiskFile> {
+  const descriptor = await callFs<number>("open", file, (done) => fs.open(file, OPEN_FLAGS[mode], permissions, done));
+  return new NodeFile(file, descriptor);
+}
 
 /**
  * Finds the real reason why a folder could not be created, because Node's errors can be misleading. On a read-only

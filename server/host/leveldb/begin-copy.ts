@@ -1,6 +1,6 @@
 import { basename, join } from "node:path";
-import { nodeDisk } from "../disk/node-disk.ts";
-import { replaceFile } from "../disk/replace-file.ts";
+import { writeDurableFile } from "../../files/durable-file.ts";
+import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import { encodeManifest, readManifest } from "./leveldb-manifest.ts";
 import { LOCK_FOLDER } from "./prepare-files.ts";
 import { LINKS_FOLDER, replacedTables } from "../migration/linked-tables.ts";
@@ -14,7 +14,7 @@ import { rejectDamagedTables } from "./leveldown-damage.ts";
 export async function beginCopy(from: string, to: string): Promise<readonly string[]> {
   const manifest = await readManifest(from);
   await rejectDamagedTables(await replacedTables(from, manifest));
-  await replaceFile(join(to, basename(manifest.path)), encodeManifest(manifest));
+  await writeDurableFile(readableFilesDisk, join(to, basename(manifest.path)), encodeManifest(manifest));
   const tables = new Set(manifest.tables.map(({ path }) => basename(path)));
   return (await nodeDisk.list(from)).filter((name) =>
     name.endsWith(".ldb")

@@ -1,11 +1,11 @@
 import { chown, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { writeDurableFile } from "../../files/durable-file.ts";
 import { DamageError } from "../../ports/damage-error.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { borrowProcessLock } from "../disk/borrowed-lock.ts";
 import { fileSize } from "../disk/file-stats.ts";
-import { nodeDisk } from "../disk/node-disk.ts";
-import { replaceFile } from "../disk/replace-file.ts";
+import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import { encodeManifest, manifestPath, type Manifest } from "./leveldb-manifest.ts";
 import { checkManifestAndLogs } from "./leveldown-damage.ts";
 import type { RowGuard, TableCheck } from "./row-guard.ts";
@@ -47,7 +47,7 @@ export async function prepareFiles(
 async function rewriteManifest(manifest: Manifest): Promise<void> {
   for (const { path } of manifest.tables)
     if (!(await nodeDisk.exists(path))) throw new DamageError("open", { file: path, reason: "the table is missing" });
-  await replaceFile(manifest.path, encodeManifest(manifest));
+  await writeDurableFile(readableFilesDisk, manifest.path, encodeManifest(manifest));
 }
 
 /** Runs work under LevelDB's lock. A process that had the database open would keep appending to a replaced manifest. */

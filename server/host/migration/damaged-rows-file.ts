@@ -1,7 +1,8 @@
 import { readFile, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
-import { replaceFile } from "../disk/replace-file.ts";
+import { writeDurableFile } from "../../files/durable-file.ts";
+import { readableFilesDisk } from "../disk/node-disk.ts";
 
 /**
  * The file in a store's folder that lists the damage that a member has found in tables whose rows lack checksums. LevelDB may compact a
@@ -32,7 +33,7 @@ export async function writeDamagedRows(folder: string, list: readonly DamagedRow
   const saved = list.map(({ damage: { file, reason }, first, last }): SavedDamage => {
     return { table: basename(file), reason, first: hex(first), last: hex(last) };
   });
-  await replaceFile(path, JSON.stringify(saved));
+  await writeDurableFile(readableFilesDisk, path, JSON.stringify(saved));
 }
 
 function hex(key: Uint8Array): string {

@@ -5,10 +5,10 @@ import type { RowStore } from "../../backend/store.ts";
 import { CheckedRows, hasRows, writeFirstGroups } from "../../checksums/checked-rows.ts";
 import { DEFAULT_GROUP_LIMITS } from "../../checksums/group-editor.ts";
 import { damagedDigestsError, readGroups, type RowGroups } from "../../checksums/row-groups.ts";
+import { writeDurableFile } from "../../files/durable-file.ts";
 import { DamageError } from "../../ports/damage-error.ts";
 import { fileSize } from "../disk/file-stats.ts";
-import { nodeDisk } from "../disk/node-disk.ts";
-import { replaceFile } from "../disk/replace-file.ts";
+import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
 import { isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
 import { openLeveldownStore, type MemberStoreOptions } from "../leveldb/leveldown-store.ts";
@@ -131,7 +131,7 @@ async function markAsChecked(folder: string): Promise<void> {
   // Older formats kept a damaged table under a second name.
   for (const name of await nodeDisk.list(folder))
     if (name.endsWith(".damaged")) await nodeDisk.remove(join(folder, name));
-  await replaceFile(join(folder, CHECKSUMS_FILE), "");
+  await writeDurableFile(readableFilesDisk, join(folder, CHECKSUMS_FILE), "");
 }
 
 /** A tool refuses all damage, also that which LevelDB has copied to other tables in a store without checksums. */

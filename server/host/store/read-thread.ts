@@ -1,13 +1,9 @@
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { Fifo } from "../../base/fifo.ts";
 import type { FileRange } from "../../ports/range-reader.ts";
+import { startWorker } from "../../threads/start-worker.ts";
 import { after, type RunningTimer } from "../../timers/after.ts";
 
-/** The worker's module, which is TypeScript in the repository and JavaScript in the build. */
-const WORKER_FILE = new URL(
-  import.meta.url.endsWith(".ts") ? "./read-thread-worker.ts" : "./read-thread-worker.js",
-  import.meta.url,
-);
 /** The worker allocates almost nothing in V8's heap. */
 const WORKER_LIMITS = { maxYoungGenerationSizeMb: 1 };
 /** The thread is stopped after one to two of these periods without a batch, which frees its memory. */
@@ -74,7 +70,7 @@ export class ReadThread {
   #start(): Worker | undefined {
     let worker: Worker;
     try {
-      worker = new Worker(WORKER_FILE, { resourceLimits: WORKER_LIMITS });
+      worker = startWorker("read-thread-worker", { resourceLimits: WORKER_LIMITS });
     } catch {
       // The process has reached its limit of threads or descriptors.
       this.#unavailableUntilMs = performance.now() + IDLE_MS;

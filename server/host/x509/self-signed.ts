@@ -1,6 +1,8 @@
 import { existsSync } from "node:fs";
-import { mkdir, rename, writeFile } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { writeDurableFile } from "../../files/durable-file.ts";
+import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { issueCertificate, type IssuedCertificate } from "./issue-certificate.ts";
@@ -35,8 +37,8 @@ export async function ensureSelfSignedCertificate(options: SelfSignedOptions): P
   const { certificate, key } = await generate(options);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   // Write the key first. A crash in between leaves a key without a certificate, and the next start regenerates both.
-  await writeAtomically(keyFile, key, 0o600);
-  await writeAtomically(certFile, certificate, 0o644);
+  await writeDurableFile(nodeDisk, keyFile, key);
+  await writeDurableFile(readableFilesDisk, certFile, certificate);
   logger.info("created cert file", { path: certFile });
   logger.info("created key file", { path: keyFile });
   return { certFile, keyFile };
@@ -51,10 +53,4 @@ async function generate({ hosts, validityYears, clock, logger }: SelfSignedOptio
   });
   const nonEmptyHosts = hosts.filter((host) => host !== "");
   return issueCertificate({ subject: "O=etcd", hosts: nonEmptyHosts, isCA: true, notBefore, notAfter });
-}
-
-async function writeAtomically(path: string, pem: string, mode: number): Promise<void> {
-  const tempPath = `${path}.tmp`;
-  await writeFile(tempPath, pem, { mode });
-  await rename(tempPath, path);
 }

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { Protocol } from "../../grpc/connection-setup.ts";
 import type { Delegation } from "../../grpc/shared-listener.ts";
 import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
@@ -7,17 +7,12 @@ import { nodeClock } from "../../host/node-clock.ts";
 import type { ProcessGuard } from "../../host/process-guard.ts";
 import type { ServerTls } from "../../host/tls/tls-files.ts";
 import type { TlsMaterial } from "../../host/tls/tls-material.ts";
+import { startWorker } from "../../threads/start-worker.ts";
 import { after } from "../../timers/after.ts";
 import { Channel, createChannel } from "./channel.ts";
 import type { Security, ThreadData, ToMain, ToThread } from "./protocol.ts";
 import { ThreadPing } from "./thread-ping.ts";
 import { ThreadSocket, type SocketOwner } from "./thread-socket.ts";
-
-/** The worker's module, which is a TypeScript file in the repository and a JavaScript file in the build. */
-const WORKER_FILE = new URL(
-  import.meta.url.endsWith(".ts") ? "./io-thread-worker.ts" : "./io-thread-worker.js",
-  import.meta.url,
-);
 
 /** How often the certificate files are checked while a connection has not finished its handshake. */
 const MATERIAL_POLL_MS = 1000;
@@ -67,7 +62,7 @@ export class IoThread implements SocketOwner {
     );
     const workerData: ThreadData = { channel: thread, tls: tls && { files: tls.files, material: tls.freshMaterial() } };
     this.#material = workerData.tls?.material;
-    this.#worker = new Worker(WORKER_FILE, { name, workerData, transferList: [thread.port] });
+    this.#worker = startWorker("io-thread-worker", { name, workerData, transferList: [thread.port] });
     let cause: unknown;
     this.#worker.on("error", (error) => (cause = error));
     this.#worker.on("exit", () => onFatal(new Error(`the I/O thread ${name} failed`, { cause })));

@@ -5,7 +5,7 @@ import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
 import { dataFolder, DATA_FORMAT, type DataFolder } from "../../data-dir/data-folder.ts";
-import { makeDurableFolder } from "../../data-dir/durable-folder.ts";
+import { makeDurableFolder } from "../../files/durable-folder.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile, StartedOwner } from "../../data-dir/permits/owner-file.ts";
 import { pause } from "../../ports/pause.ts";

@@ -4,7 +4,7 @@ import type { Store } from "../../backend/store.ts";
 import { hexId } from "../../base/ids.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
-import { writeDurableFile } from "../../data-dir/durable-file.ts";
+import { writeDurableFile } from "../../files/durable-file.ts";
 import { isSameMember, ownerMember } from "../../data-dir/permits/permitted-member.ts";
 import type { PermitRecipient } from "../../data-dir/permits/validate-permit.ts";
 import { readVolume, RESTORED_FILE } from "../../data-dir/permits/volume-files.ts";

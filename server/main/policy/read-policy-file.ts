@@ -1,16 +1,12 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { readFile, stat } from "node:fs/promises";
-import { Worker } from "node:worker_threads";
 import { messageOf } from "../../base/message-of.ts";
 import { accepted, rejected, type Parsed } from "../../config/parsed.ts";
 import type { Policy } from "../../policy/policy.ts";
 import type { FileState } from "./file-stability.ts";
+import { startWorker } from "../../threads/start-worker.ts";
 
-const WORKER_FILE = new URL(
-  import.meta.url.endsWith(".ts") ? "./decode-policy-worker.ts" : "./decode-policy-worker.js",
-  import.meta.url,
-);
 /** The maximum size of a policy file, which equals that of a ConfigMap. */
 const MAX_FILE_BYTES = 1024 * 1024;
 const MAX_DECODE_MS = 60_000;
@@ -48,7 +44,7 @@ export async function fileState(path: string): Promise<FileState> {
 }
 
 async function decodeInThread(bytes: Uint8Array): Promise<Parsed<Policy>> {
-  const worker = new Worker(WORKER_FILE, { workerData: bytes });
+  const worker = startWorker("decode-policy-worker", { workerData: bytes });
   try {
     const [decoded] = (await once(worker, "message", { signal: AbortSignal.timeout(MAX_DECODE_MS) })) as unknown[];
     return decoded as Parsed<Policy>;

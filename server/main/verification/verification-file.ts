@@ -1,8 +1,10 @@
 import { renameSync, rmSync, writeFileSync } from "node:fs";
-import { readFile, rename, writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { VERIFIED_PARTS, type VerifyPosition } from "../../backend/verification.ts";
 import type { DataFolder } from "../../data-dir/data-folder.ts";
+import { replaceFile } from "../../files/durable-file.ts";
+import { nodeDisk } from "../../host/disk/node-disk.ts";
 import type { Damage } from "../../ports/damage-error.ts";
 
 const FORMAT_VERSION = 1;
@@ -46,10 +48,7 @@ export class VerificationFile {
   }
 
   async write(saved: SavedVerification): Promise<void> {
-    const temporary = `${this.#path}.new`;
-    await writeFile(temporary, this.#format(saved))
-      .then(() => rename(temporary, this.#path))
-      .catch(() => undefined);
+    await replaceFile(nodeDisk, this.#path, (path) => writeFile(path, this.#format(saved))).catch(() => undefined);
   }
 
   /** Writes the file on the event loop, because the process is about to exit. */

@@ -1,7 +1,7 @@
 import { basename, join } from "node:path";
 import { must } from "../../../server/base/assert.ts";
 import { newestStoreFolder, type DataFolder } from "../../../server/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
+import { writeDurableFile } from "../../../server/files/durable-file.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
 
 /** Gives a stopped member's files the places and the format file of an older format. Returns the store's path. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { DATA_FORMAT, dataFolder, prepareDataFolder, removeLeftovers } from "../../../server/data-dir/data-folder.ts";
-import { readSmallFile, writeDurableFile } from "../../../server/data-dir/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../server/files/durable-file.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 import { WRITTEN_FORMAT } from "../../../operator/controllers/image-format.ts";
 

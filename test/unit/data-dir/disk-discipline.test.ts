@@ -5,8 +5,8 @@ import { convertToEtcd } from "../../../server/data-dir/conversion/convert-to-et
 import { removeStagedStore, stagedPaths } from "../../../server/data-dir/conversion/staged-files.ts";
 import { withConversionLock } from "../../../server/data-dir/conversion/with-conversion-lock.ts";
 import { dataFolder, storeFolder } from "../../../server/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
-import { makeDurableFolder } from "../../../server/data-dir/durable-folder.ts";
+import { writeDurableFile } from "../../../server/files/durable-file.ts";
+import { makeDurableFolder } from "../../../server/files/durable-folder.ts";
 import { discardData } from "../../../server/data-dir/permits/volume-files.ts";
 import { promoteMember } from "../../../server/data-dir/restore/promote-member.ts";
 import { discardReplacedData, replaceData } from "../../../server/data-dir/restore/replacement.ts";

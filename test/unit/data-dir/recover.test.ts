@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { bucketKey, META } from "../../../server/backend/buckets.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
-import { readSmallFile } from "../../../server/data-dir/durable-file.ts";
+import { readSmallFile } from "../../../server/files/durable-file.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { hasStoredMembership } from "../../../server/data-dir/safeguards/inspect-data.ts";
 import { recover } from "../../../server/data-dir/recover.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
+import { writeDurableFile } from "../../../server/files/durable-file.ts";
 import { verifyData } from "../../../server/data-dir/verify-data.ts";
 import { DamageError } from "../../../server/ports/damage-error.ts";
 import { put, stoppedMember } from "./stopped-member.ts";

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { hexId } from "../../../server/base/ids.ts";
-import { readSmallFile } from "../../../server/data-dir/durable-file.ts";
+import { readSmallFile } from "../../../server/files/durable-file.ts";
 import { KnownLogs, MAX_REMOVED_LOGS } from "../../../server/data-dir/safeguards/known-logs.ts";
 import { prometheusMetrics } from "../../../server/observability/prometheus-metrics.ts";
 import { N1, N2, N3, silentLogger, TestMember, waitUntilConnected } from "../../support/network/peer-member.ts";

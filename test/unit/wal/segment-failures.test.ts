@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { writeDurableFile } from "../../../server/data-dir/durable-file.ts";
+import { writeDurableFile } from "../../../server/files/durable-file.ts";
 import { DiskError, noSpaceError } from "../../../server/ports/disk-error.ts";
 import { SegmentFiles } from "../../../server/wal/segment-files.ts";
 import { parseSegmentNames } from "../../../server/wal/segment-name.ts";

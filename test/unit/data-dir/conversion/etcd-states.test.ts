@@ -9,7 +9,7 @@ import { etcdMembers } from "../../../../server/data-dir/conversion/etcd-members
 import { surveyWal } from "../../../../server/data-dir/wal-survey.ts";
 import { inspectEtcdData, readKeptMode } from "../../../../server/data-dir/conversion/inspect-etcd-data.ts";
 import { readKeptCompatibility } from "../../../../server/data-dir/conversion/kept-compatibility.ts";
-import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { ConfChangeType, type Entry } from "../../../../server/proto/raft-message.ts";
 import { entryOfConfChange } from "../../../../server/raft/conf-change.ts";
 import { encodeSnapFile, receivedDatabaseName, snapFileName } from "../../../../server/snapshot/snap-file.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import type { Member } from "../../../../server/cluster/member.ts";
-import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { ConfChangeTransition, ConfChangeType, EntryType, type Entry } from "../../../../server/proto/raft-message.ts";
 import { entryOfConfChange, leaveJointChange } from "../../../../server/raft/conf-change.ts";
 import { decodeSnapFile, snapFileName } from "../../../../server/snapshot/snap-file.ts";

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { newDataFolder } from "../../../../server/data-dir/restore/replacement.ts";
 import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "../../../../server/data-dir/permits/owner-file.ts";
 import { discardData, readVolume, writeOwnerFile } from "../../../../server/data-dir/permits/volume-files.ts";

@@ -8,8 +8,8 @@ import {
   restoreRows,
   restoreSnapshot,
 } from "../../../../server/data-dir/restore/restore-snapshot.ts";
-import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
-import { makeDurableFolder } from "../../../../server/data-dir/durable-folder.ts";
+import { writeDurableFile } from "../../../../server/files/durable-file.ts";
+import { makeDurableFolder } from "../../../../server/files/durable-folder.ts";
 import { inspectData } from "../../../../server/data-dir/safeguards/inspect-data.ts";
 import { hashFilePrefix } from "../../../../server/snapshot/snapshot-file.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";

@@ -2,7 +2,7 @@ import { basename } from "node:path";
 import { expect, test } from "vitest";
 import { bucketKey, bucketRange, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../../../server/backend/buckets.ts";
 import { uint64Bytes } from "../../../../server/backend/uint64.ts";
-import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { readStoppedMember } from "../../../../server/data-dir/restore/read-stopped-member.ts";
 import { restoreStoppedMember } from "../../../../server/data-dir/restore/restore-stopped-member.ts";
 import { etcdDatabasePath } from "../../../../server/data-dir/safeguards/etcd-guard.ts";

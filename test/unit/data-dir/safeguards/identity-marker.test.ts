@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { NewerFormatError } from "../../../../server/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { readStoreIdentity } from "../../../../server/data-dir/safeguards/identity-marker.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { inspectData, rejectForeignData } from "../../../../server/data-dir/safeguards/inspect-data.ts";
 import { Wal } from "../../../../server/wal/wal.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";

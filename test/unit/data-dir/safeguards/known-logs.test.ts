@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readSmallFile, writeDurableFile } from "../../../../server/data-dir/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { KnownLogs, MAX_REMOVED_LOGS } from "../../../../server/data-dir/safeguards/known-logs.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 
