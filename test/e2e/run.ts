@@ -35,7 +35,6 @@ Kubernetes is shut down afterward, unless it was already running.`,
     ...ids.split(","),
   ])
   .option("--plain", "clusters without TLS and authentication, unless the scenario configures them", false)
-  .option("--judge-time", "the same as KVORUM_JUDGE_TIME=1: fail on a missed figure", false)
   .option("--keep", "keep the namespaces, and the cluster", false)
   .option("--installed", "use the image and the operator that are already installed", false)
   .option("--image-from <folder>", "build the image from another checkout, which must not change during the build")
@@ -50,7 +49,6 @@ if (values.list) {
   process.exit(0);
 }
 
-if (values.judgeTime) process.env["KVORUM_JUDGE_TIME"] = "1";
 const wasClusterRunning = runningStore() !== undefined;
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {

@@ -1,59 +1,79 @@
 import { spawn } from "node:child_process";
-import { stripVTControlCharacters } from "node:util";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { describeUnmetNeeds } from "./needs.ts";
-import { StepOutput } from "./step-output.ts";
+import { formatCounts, readReport, sumOf, type Counts } from "./step-report.ts";
 import type { Outcome } from "./step-results.ts";
 import { commandOf, type Step } from "./step.ts";
 
+/** How soon a finished part is recorded, so that a stopped run need not repeat it. */
+const POLL_MS = 500;
+
+type RunResult = Pick<Outcome, "passed" | "failed" | "missed">;
+
 /**
- * Runs the steps in order, and continues after a failure. A step that reports no test fails.
- * Reports each outcome as soon as it is known, unless a
+ * Runs the steps in order, and continues after a failure. Passes on each outcome as soon as it is known, unless a
  * set-up step has failed, because later steps may then test an old build. Prints the total counts on a separate last
  * line, and sets a nonzero exit code if anything failed.
  */
 export async function runSteps(steps: readonly Step[], onOutcome: (outcome: Outcome) => void): Promise<void> {
-  const sum = { passed: 0, failed: 0 };
-  const rows: string[] = [];
+  const outcomes: Outcome[] = [];
   let isPrepared = true;
-  const report = (outcome: Outcome): void => {
+  const record = (outcome: Outcome): void => {
     if (isPrepared) onOutcome(outcome);
   };
   for (const [index, step] of steps.entries()) {
     console.log(`\n=== ${step.name} (${String(index + 1)} of ${String(steps.length)}): ${commandOf(step).join(" ")}`);
     for (const line of describeUnmetNeeds("This step", step.needs)) console.log(line);
     const startMs = performance.now();
-    const { code, output } = await runStep(step, (part) => {
-      if (step.parts) report({ ...part, name: `${step.name}/${part.name}` });
+    const result = await runOnce(step, (part) => {
+      if (step.parts) record({ ...part, name: `${step.name}/${part.name}` });
     });
-    const { passed } = output;
-    const isEmpty = passed + output.failed === 0 && step.isSetUp !== true;
-    if (isEmpty) console.log(`${step.name} reported no test, so it counts as failed`);
-    const failed = Math.max(output.failed, code !== 0 || isEmpty ? 1 : 0);
-    sum.passed += passed;
-    sum.failed += failed;
-    const seconds = Math.round((performance.now() - startMs) / 1000);
-    if (!step.parts) report({ name: step.name, passed, failed, seconds, missed: output.missed });
-    if (step.isSetUp && failed > 0) isPrepared = false;
-    const verdict = failed === 0 ? "ok  " : "FAIL";
-    rows.push(`${verdict} ${step.name}: ${String(passed)} passed, ${String(failed)} failed (${String(seconds)} s)`);
-    console.log(rows.at(-1));
+    const outcome = { name: step.name, ...result, seconds: Math.round((performance.now() - startMs) / 1000) };
+    outcomes.push(outcome);
+    if (!step.parts) record(outcome);
+    if (step.isSetUp && outcome.failed > 0) isPrepared = false;
+    console.log(formatOutcome(outcome));
   }
-  console.log(`\n${rows.join("\n")}`);
-  console.log(`${String(sum.passed)} passed, ${String(sum.failed)} failed`);
-  process.exitCode = sum.failed === 0 ? 0 : 1;
+  const total = sumOf(outcomes);
+  console.log(["", ...outcomes.map(formatOutcome), formatCounts(total)].join("\n"));
+  process.exitCode = total.failed === 0 ? 0 : 1;
 }
 
-function runStep(
-  step: Step,
-  onPart: (outcome: Outcome) => void,
-): Promise<{ readonly code: number; readonly output: StepOutput }> {
-  const [command = "", ...args] = commandOf(step);
+/** Runs a step's program, and returns what it has reported. */
+async function runOnce(step: Step, onPart: (outcome: Outcome) => void): Promise<RunResult> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-step-"));
+  const file = join(folder.path, "report.jsonl");
+  let knownParts = 0;
+  const passOnParts = (): void => {
+    const { parts } = readReport(file);
+    for (const part of parts.slice(knownParts)) onPart(part);
+    knownParts = parts.length;
+  };
+  const timer = setInterval(passOnParts, POLL_MS);
+  const exitProblem = await runProgram(commandOf(step), file);
+  clearInterval(timer);
+  passOnParts();
+  const { total, parts, missed } = readReport(file);
+  const problem = exitProblem ?? (step.isSetUp ? undefined : reportProblem(total));
+  const { passed, failed } = total ?? sumOf(parts);
+  if (problem !== undefined) console.log(`${step.name} ${problem}`);
+  return { passed, failed: Math.max(failed, problem === undefined ? 0 : 1), missed };
+}
+
+function reportProblem(total: Counts | undefined): string | undefined {
+  if (!total) return "left no report, so it counts as failed";
+  return total.passed + total.failed === 0 ? "reported no test, so it counts as failed" : undefined;
+}
+
+/** Returns how the program ended, unless it exited with 0. */
+function runProgram([command = "", ...args]: readonly string[], reportFile: string): Promise<string | undefined> {
   const child = spawn(command, args, {
     cwd: repositoryRoot,
-    stdio: ["ignore", "pipe", "inherit"],
+    stdio: ["ignore", "inherit", "inherit"],
     env: {
       ...process.env,
       PATH: `${join(repositoryRoot, "node_modules/.bin")}:${process.env["PATH"] ?? ""}`,
@@ -61,24 +81,16 @@ function runStep(
       NODE_COMPILE_CACHE: join(cacheFolder(), "compile-cache"),
       FORCE_COLOR: "0",
       NO_COLOR: "1",
+      KVORUM_TEST_REPORT: reportFile,
     },
   });
-  const output = new StepOutput();
-  const readLine = (line: string): void => {
-    const part = output.read(stripVTControlCharacters(line));
-    if (part) onPart(part);
-  };
-  let partialLine = "";
-  child.stdout.on("data", (data: Buffer) => {
-    process.stdout.write(data);
-    const lines = (partialLine + data.toString()).split("\n");
-    partialLine = lines.pop() ?? "";
-    for (const line of lines) readLine(line);
-  });
   return new Promise((resolve) => {
-    child.on("close", (code) => {
-      readLine(partialLine);
-      resolve({ code: code ?? 1, output });
-    });
+    child.on("error", ({ message }) => resolve(`did not start: ${message}`));
+    child.on("exit", (code, signal) => resolve(code === 0 ? undefined : `ended with ${signal ?? String(code)}`));
   });
+}
+
+function formatOutcome(outcome: Outcome): string {
+  const { name, failed, seconds } = outcome;
+  return `${failed === 0 ? "ok  " : "FAIL"} ${name}: ${formatCounts(outcome)} (${String(seconds)} s)`;
 }

@@ -4,6 +4,9 @@ import { cacheFolder } from "../cache-folder.ts";
 import type { Need } from "./needs.ts";
 import { LONGER_PROJECT } from "./test-files.ts";
 
+/** The flag with which Vitest leaves a report. */
+export const STEP_REPORTER = "--reporter=./tools/verify/step-reporter.ts";
+
 /** What a step runs. */
 export interface Invocation {
   /** The command line without `args`. A user's own arguments follow it. */
@@ -15,7 +18,7 @@ export interface Invocation {
   readonly filters?: readonly string[];
 }
 
-/** One entry of `npm run verify -- --list`. Its test counts are parsed from its summary lines. */
+/** One entry of `npm run verify -- --list`. Its program leaves a report, as `step-report.ts` describes. */
 export interface Step extends Invocation {
   readonly name: string;
   readonly purpose: string;
@@ -65,7 +68,10 @@ export function unitFiles(...filters: readonly string[]): Invocation {
 }
 
 function vitest(project: string, filters: readonly string[]): Invocation {
-  return { program: ["vitest", "run", `--project=${project}`, "--reporter=default", ...filters], args: [] };
+  return {
+    program: ["vitest", "run", `--project=${project}`, "--reporter=default", STEP_REPORTER, ...filters],
+    args: [],
+  };
 }
 
 /** Sets an environment variable, given as `NAME=VALUE`. */

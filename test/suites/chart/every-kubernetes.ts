@@ -1,4 +1,7 @@
 import { spawnSync } from "node:child_process";
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { fetchPrebuiltBinaries } from "../../../tools/programs/go-binaries.ts";
 import {
   KUBERNETES_MINOR,
@@ -8,6 +11,7 @@ import {
 } from "../../../tools/kubernetes/binaries.ts";
 import { runningStore } from "../../../tools/kubernetes/running-store.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { formatCounts, readReport } from "../../../tools/verify/step-report.ts";
 import { OLDEST_KUBERNETES } from "../../support/kubernetes/oldest-kubernetes.ts";
 import { suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
@@ -52,14 +56,17 @@ function checkAll(): void {
 /** Runs a test script against the given Kubernetes minor version. Prints the script's full output only if it fails. */
 function run(minor: string, ...args: readonly string[]): void {
   const startMs = performance.now();
+  using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-step-"));
+  const reportFile = join(folder.path, "report.jsonl");
   const { status, stdout } = spawnSync(process.execPath, args, {
     cwd: repositoryRoot,
-    env: { ...process.env, KVORUM_KUBERNETES: minor },
+    env: { ...process.env, KVORUM_KUBERNETES: minor, KVORUM_TEST_REPORT: reportFile },
     stdio: ["ignore", "pipe", "inherit"],
     encoding: "utf8",
     maxBuffer: 64 << 20,
   });
   if (status !== 0) console.log(stdout);
-  const outcome = `${stdout.trimEnd().split("\n").at(-1) ?? ""}, ${((performance.now() - startMs) / 1000).toFixed(0)} s`;
-  verdicts.check(status === 0, `Kubernetes ${minor}: ${args.join(" ")} (${outcome})`);
+  const { total } = readReport(reportFile);
+  const outcome = `${total ? formatCounts(total) : "no report"}, ${((performance.now() - startMs) / 1000).toFixed(0)} s`;
+  verdicts.check(status === 0 && total?.failed === 0, `Kubernetes ${minor}: ${args.join(" ")} (${outcome})`);
 }

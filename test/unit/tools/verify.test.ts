@@ -1,11 +1,12 @@
 import { spawnSync } from "node:child_process";
-import { appendFileSync } from "node:fs";
+import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { resultsTable } from "../../../tools/verify/results-table.ts";
 import { selectSteps } from "../../../tools/verify/select-steps.ts";
-import { commandOf } from "../../../tools/verify/step.ts";
-import { StepOutput } from "../../../tools/verify/step-output.ts";
+import { commandOf, STEP_REPORTER } from "../../../tools/verify/step.ts";
+import { readReport } from "../../../tools/verify/step-report.ts";
 import { appendResult, countingResults, readResults } from "../../../tools/verify/step-results.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
@@ -19,22 +20,6 @@ const result = (name, fields = {}) => ({
   seconds: 3,
   missed: [],
   ...fields,
-});
-
-test("each scenario has its own outcome, with the figures that it missed", () => {
-  const output = new StepOutput();
-  const lines = [
-    "ok     a check: 3 members",
-    "slow   the gap was 6 s",
-    "ok   create: 4 passed, 0 failed (20 s)",
-    "FAIL lose-disk: 1 passed, 2 failed (9 s)",
-    "5 passed, 2 failed",
-  ];
-  expect(lines.flatMap((line) => output.read(line) ?? [])).toEqual([
-    { name: "create", passed: 4, failed: 0, seconds: 20, missed: ["the gap was 6 s"] },
-    { name: "lose-disk", passed: 1, failed: 2, seconds: 9, missed: [] },
-  ]);
-  expect(output).toMatchObject({ passed: 5, failed: 2 });
 });
 
 test("a result counts only for an unchanged commit with the same switches, and a later failure replaces a pass", () => {
@@ -98,30 +83,88 @@ test.each([
   ["fails on an exception", `${CHECK} throw new Error("lost");`, "", { passed: 1, failed: 1 }],
   ["fails if a part checks nothing", `${CHECK} await verdicts.part("a", async () => {});`, "", { failed: 1 }],
 ])("a suite %s", (_, body, judgeTime, expected) => {
-  const script = `
-    import { Verdicts } from ${JSON.stringify(import.meta.resolve("../../support/harness/verdicts.ts"))};
-    const verdicts = new Verdicts();
-    await verdicts.conclude(async () => { ${body} });`;
-  const run = runScript(script, { KVORUM_JUDGE_TIME: judgeTime });
-  const output = new StepOutput();
-  for (const line of run.stdout.split("\n")) output.read(line);
-  expect(output).toMatchObject(expected);
+  const file = join(tempFolder(), "report.jsonl");
+  const run = runScript(suiteScript(body), { KVORUM_JUDGE_TIME: judgeTime, KVORUM_TEST_REPORT: file });
+  const { total, missed } = readReport(file);
+  expect({ ...total, missed }).toMatchObject(expected);
   expect(run.status).toBe(expected.failed);
 });
 
+const PART = `await verdicts.part("x", async (verdicts) => { ${CHECK} });`;
+const NESTED = `(await import("node:child_process")).execFileSync(process.execPath, ${JSON.stringify(nodeArgs(suiteScript(CHECK)))});`;
+
 test.each([
-  ["passes with its tests", { prints: "2 passed, 0 failed" }, "2 passed, 0 failed"],
-  ["fails if it reports no test", { prints: "done" }, "0 passed, 1 failed"],
-  ["that only prepares others needs no test", { prints: "done", isSetUp: true }, "0 passed, 0 failed"],
-])("a step %s", (_, { prints, ...fields }, totals) => {
-  const step = { name: "a", needs: [], program: [process.execPath], args: ["-p", JSON.stringify(prints)], ...fields };
-  const script = `
-    import { runSteps } from ${JSON.stringify(import.meta.resolve("../../../tools/verify/run-steps.ts"))};
-    await runSteps([${JSON.stringify(step)}], () => {});`;
-  expect(runScript(script).stdout.trimEnd().split("\n").at(-1)).toBe(totals);
+  ["passes with its tests", suiteStep(CHECK + CHECK), "2 passed, 0 failed"],
+  ["counts each failure", suiteStep(`${CHECK} verdicts.check(false, "a"); throw 1;`), "1 passed, 2 failed"],
+  ["fails if it only prints a result", scriptStep('console.log("2 passed, 0 failed")'), "0 passed, 1 failed"],
+  ["fails if it exits before its end", suiteStep(`${PART} process.exit(0);`), "1 passed, 1 failed"],
+  ["fails if only a suite that it starts ends", suiteStep(`${NESTED} process.exit(0);`), "0 passed, 1 failed"],
+  ["fails if it is killed", suiteStep(`${PART} process.kill(process.pid, "SIGKILL");`), "1 passed, 1 failed"],
+  ["fails on its exit code", suiteStep(`${CHECK} process.on("exit", () => process.exit(3));`), "1 passed, 1 failed"],
+  ["fails if its program is missing", { ...scriptStep(""), program: ["/nonexistent"] }, "0 passed, 1 failed"],
+  ["that only prepares others needs no report", { ...scriptStep(""), isSetUp: true }, "0 passed, 0 failed"],
+])("a step %s", (_, step, totals) => {
+  expect(runStep(step)).toMatchObject({ lastLine: totals, status: totals.endsWith(" 0 failed") ? 0 : 1 });
 });
 
-function runScript(script, env = {}) {
-  const options = { encoding: "utf8", env: { ...process.env, ...env } };
-  return spawnSync(process.execPath, ["--input-type=module", "-e", script], options);
+test("each scenario has its own outcome, with the figures that it missed", () => {
+  const step = suiteStep(`
+    await verdicts.part("create", async (verdicts) => { ${CHECK + MISSED} });
+    await verdicts.part("lose-disk", async (verdicts) => void verdicts.check(false, "lost"));`);
+  expect(runStep({ ...step, parts: { flag: "--scenario" } })).toMatchObject({
+    lastLine: "1 passed, 1 failed",
+    outcomes: [
+      { name: "a/create", passed: 1, failed: 0, missed: ["the gap was 6 s"] },
+      { name: "a/lose-disk", passed: 0, failed: 1, missed: [] },
+    ],
+  });
+});
+
+test.each([
+  [
+    "its tests and their missed figures",
+    'test("a", () => checkFigure(false, "6 s")); test.each([1, 2])("b", () => { throw 1; }); test("c", ({ skip }) => skip());',
+    { passed: 1, failed: 2, missed: ["6 s"] },
+  ],
+  ["a failure if every test is skipped", 'test("a", ({ skip }) => skip());', { passed: 0, failed: 1 }],
+  ["a failure outside the tests", 'test("a", () => {}); afterAll(() => { throw 1; });', { passed: 1, failed: 1 }],
+])("a step of Vitest reports %s", (_, tests, expected) => {
+  const folder = tempFolder();
+  const checkFigure = join(repositoryRoot, "test/support/harness/check-figure.ts");
+  writeFileSync(join(folder, "a.test.js"), `import { checkFigure } from ${JSON.stringify(checkFigure)}; ${tests}`);
+  const args = ["run", "--globals", `--root=${folder}`, STEP_REPORTER.replace("./", `${repositoryRoot}/`)];
+  expect(runStep({ name: "a", needs: [], program: ["vitest"], args }).outcomes).toMatchObject([expected]);
+});
+
+function suiteScript(body) {
+  return `
+    import { Verdicts } from ${JSON.stringify(import.meta.resolve("../../support/harness/verdicts.ts"))};
+    const verdicts = new Verdicts();
+    await verdicts.conclude(async () => { ${body} });`;
+}
+
+function suiteStep(body) {
+  return scriptStep(suiteScript(body));
+}
+
+function scriptStep(script) {
+  return { name: "a", needs: [], program: [process.execPath], args: nodeArgs(script) };
+}
+
+function runStep(step, env = {}) {
+  const file = join(tempFolder(), "outcomes.jsonl");
+  const script = `
+    import { runSteps } from ${JSON.stringify(import.meta.resolve("../../../tools/verify/run-steps.ts"))};
+    import { appendResult } from ${JSON.stringify(import.meta.resolve("../../../tools/verify/step-results.ts"))};
+    await runSteps([${JSON.stringify(step)}], (outcome) => appendResult(${JSON.stringify(file)}, outcome));`;
+  const { status, stdout } = runScript(script, { KVORUM_JUDGE_TIME: "", ...env });
+  return { status, stdout, lastLine: stdout.trimEnd().split("\n").at(-1), outcomes: readResults(file) };
+}
+
+function runScript(script, env) {
+  return spawnSync(process.execPath, nodeArgs(script), { encoding: "utf8", env: { ...process.env, ...env } });
+}
+
+function nodeArgs(script) {
+  return ["--input-type=module", "-e", script];
 }
