@@ -1,10 +1,13 @@
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { Client } from "../../../server/client/client.ts";
 import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
+import { findCondition } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
+const ROOT = { name: "root", password: "secret" } as const;
 const SPEC = {
   replicas: 1,
   storage: { size: "1Gi" },
@@ -48,13 +51,29 @@ async function repairClientProblems(test: TestCase): Promise<void> {
   try {
     const { member } = await client.cluster.memberAdd({ peerURLs: ["http://127.0.0.1:1"], isLearner: true });
     await repair(test, "ForeignMember", "foreign-member.md#remove-it", { ...variables, ID: hexId(member?.ID ?? 0n) });
-    await client.auth.userAdd({ name: "root", password: "secret" });
-    await client.auth.userGrantRole({ user: "root", role: "root" });
+    await client.auth.userAdd(ROOT);
+    await client.auth.userGrantRole({ user: ROOT.name, role: "root" });
+    await client.auth.authEnable({});
+    await turnAuthenticationOff(test, endpoint);
     await client.auth.authEnable({});
     await repair(test, "LoginRequired", "login-required.md#give-it-a-login");
   } finally {
     client.close();
   }
+}
+
+/** While the operator lacks a login, the cluster keeps serving. The operator resumes once it needs none. */
+async function turnAuthenticationOff(test: TestCase, endpoint: string): Promise<void> {
+  const conditions = await waitUntil("LoginRequired is reported", async () => {
+    const { status } = (await test.objects.cluster("x")) ?? {};
+    return findCondition(status?.conditions, "Degraded")?.reason === "LoginRequired" ? status?.conditions : undefined;
+  });
+  const statuses = ["Available", "QuorumHealthy"].map((type) => findCondition(conditions, type)?.status);
+  test.check(statuses.join() === "True,True", `it is Available, with a quorum (${statuses.join(", ")})`);
+  const root = new Client({ endpoints: [endpoint], user: ROOT });
+  await root.auth.authDisable({}).finally(() => root.close());
+  await waitForReason(test, "Progressing", "AsWanted");
+  await waitForReason(test, "Ready", "ClusterAvailable");
 }
 
 /**
