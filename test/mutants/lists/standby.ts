@@ -78,7 +78,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     name: "standby-any-snapshot",
     rule: "A standby refuses a snapshot of another history.",
     file: "server/consensus/safeguards/standby-guard.ts",
-    find: "(terms !== undefined && conflicts(own.terms, own.commit, terms))",
+    find: "conflicts(own.terms, own.commit, terms)",
     replace: "false",
     tests: "test/simulation/cluster/divergence.test.ts",
   },
