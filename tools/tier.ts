@@ -1,20 +1,22 @@
-import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { Argument, Command } from "commander";
+import { parseNumber } from "../test/support/harness/suite-command.ts";
 import { cacheFolder } from "./cache-folder.ts";
 import { repositoryRoot } from "./repository-root.ts";
 import { readMeasuredSeconds } from "./verify/measured-seconds.ts";
 import { runDirectly } from "./verify/run-directly.ts";
 import { runSteps } from "./verify/run-steps.ts";
-import { commandOf, type Step } from "./verify/step.ts";
-import { stepsTable } from "./verify/steps-table.ts";
+import type { Step } from "./verify/step.ts";
+import { describeTotal, stepsTable } from "./verify/steps-table.ts";
 import { ON_DEMAND_STEPS } from "./verify/steps/on-demand.ts";
-import { findStep, STEPS, TIERS } from "./verify/tiers.ts";
+import { findStep, resultNames, STEPS, TIERS, type Tier } from "./verify/tiers.ts";
 import { resultsTable } from "./verify/results-table.ts";
-import { isNamedBy, selectSteps, type NamedStep } from "./verify/select-steps.ts";
+import { isNamedBy, selectSteps } from "./verify/select-steps.ts";
 import { appendResult, commitsSince, countingResults, currentConditions, readResults } from "./verify/step-results.ts";
 
 const RESULTS_FILE = join(cacheFolder(), "step-results.jsonl");
+/** These tiers take hours, so they leave out the steps that have passed on HEAD. */
+const RESUMING_TIERS: readonly Tier[] = ["nightly", "prerelease", "verify"];
 
 interface Flags {
   readonly list?: true;
@@ -22,6 +24,7 @@ interface Flags {
   readonly since?: string;
   readonly again?: true;
   readonly skip?: string;
+  readonly budget?: number;
 }
 
 const program = new Command("node tools/tier.ts")
@@ -31,16 +34,17 @@ const program = new Command("node tools/tier.ts")
   .option("--list", "list each step's purpose, needs and duration")
   .option("--status", "print the latest result of each step, and run nothing")
   .option("--since <commit>", "leave out the steps that have passed on this commit or a later one")
-  .option("--again", "run all of verify, also the steps that have passed on HEAD")
+  .option("--again", `in ${RESUMING_TIERS.join(", ")}: also run the steps that have passed on HEAD`)
   .option("--skip <steps>", "leave out these steps, separated by commas")
+  .option("--budget <seconds>", "repeat each seeded step with new seeds for this long", parseNumber)
   .addHelpText(
     "after",
     "\nAny other argument after one step goes to its program, in place of the step's own: npm run verify -- crash --help",
   )
-  .action(async (tier: keyof typeof TIERS, named: readonly string[], flags: Flags) => {
+  .action(async (tier: Tier, named: readonly string[], flags: Flags) => {
     const listed = tier === "verify" ? STEPS : TIERS[tier];
     const shown = named.length > 0 ? listed.filter(({ name }) => named.includes(name)) : listed;
-    if (flags.list) console.log(stepsTable(shown, readMeasuredSeconds()));
+    if (flags.list) printList(shown, tier === "verify" ? RESUMING_TIERS : [tier]);
     else await runTier(tier, named.length > 0 ? listed : TIERS[tier], named, flags);
   });
 
@@ -48,6 +52,12 @@ const [, firstName = "", ...ownArgs] = process.argv.slice(2);
 const firstStep = findStep(firstName);
 if (firstStep && isDirectRun(firstStep, ownArgs[0])) runDirectly([...firstStep.program, ...ownArgs], [firstStep]);
 else await program.parseAsync();
+
+function printList(steps: readonly Step[], tiers: readonly Tier[]): void {
+  const measured = readMeasuredSeconds();
+  console.log(stepsTable(steps, measured));
+  for (const tier of tiers) console.log(`The tier ${tier} takes ${describeTotal(TIERS[tier], measured)}.`);
+}
 
 function isDirectRun(step: Step, next: string | undefined): boolean {
   if (ON_DEMAND_STEPS.includes(step)) return true;
@@ -57,9 +67,9 @@ function isDirectRun(step: Step, next: string | undefined): boolean {
   return next === "--list" || !program.options.some(({ long }) => long === next.split("=")[0]);
 }
 
-async function runTier(tier: string, all: readonly Step[], named: readonly string[], flags: Flags): Promise<void> {
+async function runTier(tier: Tier, all: readonly Step[], named: readonly string[], flags: Flags): Promise<void> {
   const skipped = flags.skip?.split(",") ?? [];
-  const steps = all.map(withResultNames);
+  const steps = all.map((step) => ({ step: withBudget(step, flags.budget), names: resultNames(step) }));
   const names = steps.flatMap((step) => step.names);
   const unknown = [...named, ...skipped].find((argument) => !names.some((name) => isNamedBy(argument, name)));
   if (unknown !== undefined) program.error(`There is no step "${unknown}": see --list.`);
@@ -70,7 +80,7 @@ async function runTier(tier: string, all: readonly Step[], named: readonly strin
   const tests = chosen.filter((name) => !setUps.includes(name));
   if (flags.status) return console.log(resultsTable(tests, readResults(RESULTS_FILE)));
   const conditions = currentConditions(repositoryRoot, process.env);
-  const resumes = tier === "verify" && named.length === 0 && !flags.again && !conditions.isModified;
+  const resumes = RESUMING_TIERS.includes(tier) && named.length === 0 && !flags.again && !conditions.isModified;
   const since = flags.since ?? (resumes ? "HEAD" : undefined);
   const passed = since === undefined ? [] : passedSince(since, tests, conditions.switches);
   if (passed.length > 0)
@@ -93,9 +103,6 @@ function passedSince(since: string, names: readonly string[], switches: string):
   }
 }
 
-function withResultNames(step: Step): NamedStep {
-  if (!step.parts) return { step, names: [step.name] };
-  const [command = "", ...args] = commandOf(step);
-  const list = execFileSync(command, [...args, "--list"], { cwd: repositoryRoot, encoding: "utf8" });
-  return { step, names: Array.from(list.matchAll(/^\S+/gm), ([part]) => `${step.name}/${part}`) };
+function withBudget(step: Step, budgetSeconds: number | undefined): Step {
+  return step.budgetSeconds === undefined || budgetSeconds === undefined ? step : { ...step, budgetSeconds };
 }

@@ -1,6 +1,6 @@
-# Runs each step of `npm run verify` in jobs of its own, except those that judge time. See docs/internals/testing.md.
+# Runs each step of the nightly list, or of the prerelease list, in jobs of its own. See docs/internals/testing.md.
 name: nightly
-run-name: nightly of ${{ inputs.ref || github.sha }}
+run-name: ${{ inputs.list || 'nightly' }} of ${{ inputs.ref || github.sha }}
 
 on:
   schedule:
@@ -10,9 +10,17 @@ on:
       ref:
         description: The branch, tag or full commit hash to test. Defaults to the head of the workflow's branch.
         type: string
+      list:
+        description: The list of steps. It also names the commit status.
+        type: choice
+        options: [nightly, prerelease]
+        default: nightly
 
 permissions:
   contents: read
+
+env:
+  LIST: ${{ inputs.list || 'nightly' }}
 
 jobs:
   plan:
@@ -35,7 +43,7 @@ jobs:
           package-manager-cache: false
       - id: list
         run: |
-          jobs=$(node tools/verify/nightly-jobs.ts)
+          jobs=$(node tools/verify/nightly-jobs.ts "$LIST")
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
       # A new release of Node is no fault of the tested commit, so this step never fails the run.
       - name: Warn if the pinned Node is outdated
@@ -100,5 +108,5 @@ jobs:
           COMMIT: ${{ needs.plan.outputs.commit }}
           STATE: ${{ needs.verify.result == 'success' && 'success' || 'failure' }}
         run: |
-          gh api "repos/$GITHUB_REPOSITORY/statuses/$COMMIT" --raw-field context=nightly --raw-field "state=$STATE" \
+          gh api "repos/$GITHUB_REPOSITORY/statuses/$COMMIT" --raw-field "context=$LIST" --raw-field "state=$STATE" \
             --raw-field "target_url=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID"

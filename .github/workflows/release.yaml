@@ -40,28 +40,33 @@ jobs:
           path: release/
           if-no-files-found: error
 
-  # nightly.yaml sets this status on the commit that it has tested.
-  nightly:
+  # nightly.yaml sets a status for each list on the commit that it has tested.
+  tested:
     if: github.event_name == 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     permissions:
       statuses: read
+    strategy:
+      fail-fast: false
+      matrix:
+        list: [nightly, prerelease]
     steps:
-      - name: Require a green nightly run of this commit
+      - name: Require a green run of the list on this commit
         env:
           GH_TOKEN: ${{ github.token }}
+          LIST: ${{ matrix.list }}
         run: |
-          state=$(gh api --paginate "repos/$GITHUB_REPOSITORY/commits/$GITHUB_SHA/status" --jq '.statuses[] | select(.context == "nightly").state')
+          state=$(gh api --paginate "repos/$GITHUB_REPOSITORY/commits/$GITHUB_SHA/status" --jq ".statuses[] | select(.context == \"$LIST\").state")
           if [ "$state" != success ]; then
-            echo "::error::The nightly status of $GITHUB_SHA is ${state:-missing}. Run 'gh workflow run nightly.yaml -f ref=$GITHUB_SHA'. When it has passed, re-run this job."
+            echo "::error::The $LIST status of $GITHUB_SHA is ${state:-missing}. Run 'gh workflow run nightly.yaml -f list=$LIST -f ref=$GITHUB_SHA'. When it has passed, re-run this job."
             exit 1
           fi
 
   # A separate job, so that no npm package runs with access to the credentials or to the signing identity.
   publish:
     if: github.event_name == 'push'
-    needs: [make, nightly]
+    needs: [make, tested]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

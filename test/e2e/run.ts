@@ -34,7 +34,11 @@ Kubernetes is shut down afterward, unless it was already running.`,
     ...(earlier ?? []),
     ...ids.split(","),
   ])
-  .option("--plain", "clusters without TLS and authentication, unless the scenario configures them", false)
+  .option(
+    "--plain",
+    "clusters without TLS and authentication, unless the scenario configures them; the Go clients need TLS",
+    false,
+  )
   .option("--keep", "keep the namespaces, and the cluster", false)
   .option("--installed", "use the image and the operator that are already installed", false)
   .option("--image-from <folder>", "build the image from another checkout, which must not change during the build")

@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,7 +30,7 @@ export async function runSteps(steps: readonly Step[], onOutcome: (outcome: Outc
     console.log(`\n=== ${step.name} (${String(index + 1)} of ${String(steps.length)}): ${commandOf(step).join(" ")}`);
     for (const line of describeUnmetNeeds("This step", step.needs)) console.log(line);
     const startMs = performance.now();
-    const result = await runOnce(step, (part) => {
+    const result = await runStep(step, (part) => {
       if (step.parts) record({ ...part, name: `${step.name}/${part.name}` });
     });
     const outcome = { name: step.name, ...result, seconds: Math.round((performance.now() - startMs) / 1000) };
@@ -43,8 +44,27 @@ export async function runSteps(steps: readonly Step[], onOutcome: (outcome: Outc
   process.exitCode = total.failed === 0 ? 0 : 1;
 }
 
+/** Runs a step once, or a seeded one until its budget is spent or a seed fails. `KVORUM_SEED` selects a single run. */
+async function runStep(step: Step, onPart: (outcome: Outcome) => void): Promise<RunResult> {
+  if (step.budgetSeconds === undefined) return runOnce(step, undefined, onPart);
+  const givenSeed = process.env["KVORUM_SEED"];
+  const endMs = performance.now() + (givenSeed === undefined ? 1000 * step.budgetSeconds : 0);
+  const results: RunResult[] = [];
+  for (;;) {
+    const seed = givenSeed ?? String(randomInt(2, 1_000_000));
+    const startMs = performance.now();
+    console.log(`--- ${step.name} with seed ${seed}`);
+    const result = await runOnce(step, seed, onPart);
+    results.push(result);
+    if (result.failed > 0) console.log(`to repeat this run: KVORUM_SEED=${seed} npm run verify -- ${step.name}`);
+    const runMs = performance.now() - startMs;
+    if (result.failed > 0 || performance.now() + runMs > endMs)
+      return { ...sumOf(results), missed: results.flatMap(({ missed }) => missed) };
+  }
+}
+
 /** Runs a step's program, and returns what it has reported. */
-async function runOnce(step: Step, onPart: (outcome: Outcome) => void): Promise<RunResult> {
+async function runOnce(step: Step, seed: string | undefined, onPart: (outcome: Outcome) => void): Promise<RunResult> {
   using folder = mkdtempDisposableSync(join(tmpdir(), "kvorum-step-"));
   const file = join(folder.path, "report.jsonl");
   let knownParts = 0;
@@ -54,7 +74,7 @@ async function runOnce(step: Step, onPart: (outcome: Outcome) => void): Promise<
     knownParts = parts.length;
   };
   const timer = setInterval(passOnParts, POLL_MS);
-  const exitProblem = await runProgram(commandOf(step), file);
+  const exitProblem = await runProgram(commandOf(step, seed), file);
   clearInterval(timer);
   passOnParts();
   const { total, parts, missed } = readReport(file);

@@ -4,6 +4,7 @@ import {
   type SimulationStats,
 } from "../../test/simulation/cluster/cluster-simulation.ts";
 import { parseNumber, suiteCommand } from "../../test/support/harness/suite-command.ts";
+import { TEST_SEED } from "../../test/support/harness/test-seed.ts";
 import { Verdicts } from "../../test/support/harness/verdicts.ts";
 
 /**
@@ -17,7 +18,7 @@ const values = suiteCommand(
 gives the same events. Exits with 1 at the first seed that violates an invariant.`,
 )
   .option("--seeds <n>", "how many seeds (default 100)", parseNumber)
-  .option("--seed <s>", "the first one (default 1); with --seeds 1 only this one", parseNumber)
+  .option("--seed <s>", "the first one (default KVORUM_SEED, or 1); with --seeds 1 only this one", parseNumber)
   .option("--length <ms>", "how long faults are injected, in virtual time", parseNumber, 30_000)
   .option("--standby", "build a standby and switch over, instead of changing single members", false)
   .option("--trace", "print what the members log", false)
@@ -31,7 +32,7 @@ const verdicts = new Verdicts();
 await verdicts.conclude(run);
 
 async function run(): Promise<void> {
-  const first = values.seed ?? 1;
+  const first = values.seed ?? TEST_SEED;
   const seeds = values.seeds ?? (values.seed === undefined ? 100 : 1);
   const lengthMs = values.length;
   const startMs = performance.now();

@@ -1,8 +1,10 @@
-import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
 import type { Need } from "./needs.ts";
 import { LONGER_PROJECT } from "./test-files.ts";
+
+/** The time for a seeded search in the nightly list. */
+const SEARCH_SECONDS = 120;
 
 /** The flag with which Vitest leaves a report. */
 export const STEP_REPORTER = "--reporter=./tools/verify/step-reporter.ts";
@@ -12,8 +14,11 @@ export interface Invocation {
   /** The command line without `args`. A user's own arguments follow it. */
   readonly program: readonly string[];
   readonly args: readonly string[];
-  /** A seed that replaces the default. It is part of the command line, so the step's heading shows how to repeat the run. */
-  readonly seed?: number;
+  /**
+   * Set if each run gets a new seed. The command runs once, and then with further seeds while another run fits into this
+   * time. No run reads the budget, so its seed repeats it on a machine of any speed.
+   */
+  readonly budgetSeconds?: number;
   /** The step runs the test files whose paths contain one of these. */
   readonly filters?: readonly string[];
 }
@@ -26,10 +31,10 @@ export interface Step extends Invocation {
   /** Whether the step only prepares later steps. Such a step is counted only if it fails. */
   readonly isSetUp?: boolean;
   /**
-   * Set if the step has parts that are recorded singly. With `--list`, its command prints one line per part, which
-   * begins with the part's name. `flag` selects parts by a list with commas.
+   * Set if the step runs scenarios that are recorded singly. `flag` selects them by a list with commas. Without `names`,
+   * the step has every scenario that has no step of its own.
    */
-  readonly parts?: { readonly flag: string };
+  readonly parts?: { readonly flag: string; readonly names?: readonly string[] };
 }
 
 /** Returns an entry of the list. */
@@ -38,8 +43,8 @@ export function step(name: string, purpose: string, needs: readonly Need[], invo
 }
 
 /** Returns the whole command line. */
-export function commandOf({ program, args, seed }: Invocation): readonly string[] {
-  return [...(seed === undefined ? [] : ["env", `KVORUM_SEED=${String(seed)}`]), ...program, ...args];
+export function commandOf({ program, args }: Invocation, seed?: string): readonly string[] {
+  return [...(seed === undefined ? [] : ["env", `KVORUM_SEED=${seed}`]), ...program, ...args];
 }
 
 /** Runs a program, by its path from the repository's root. */
@@ -79,9 +84,19 @@ export function withEnv(setting: string, invocation: Invocation): Invocation {
   return { ...invocation, program: ["env", setting, ...invocation.program] };
 }
 
-/** Gives each run a new seed. */
+/** Runs once, with a new seed. */
 export function withRandomSeed(invocation: Invocation): Invocation {
-  return { ...invocation, seed: randomInt(2, 1_000_000) };
+  return { ...invocation, budgetSeconds: 0 };
+}
+
+/** Repeats a short run with new seeds. */
+export function search(invocation: Invocation): Invocation {
+  return { ...invocation, budgetSeconds: SEARCH_SECONDS };
+}
+
+/** Selects the longer cases of the randomized tests that have two sizes. */
+export function withLongCases(invocation: Invocation): Invocation {
+  return withEnv("KVORUM_LONG_CASES=1", invocation);
 }
 
 /** Gives the members I/O threads. */

@@ -1,11 +1,12 @@
 import type { MeasuredSeconds } from "./measured-seconds.ts";
-import { isNamedBy } from "./select-steps.ts";
 import type { Step } from "./step.ts";
+import { resultNames } from "./tiers.ts";
 
 /** Formats each step's name, duration, purpose and needs as a line. A step with parts takes the sum of theirs. */
 export function stepsTable(steps: readonly Step[], measured: MeasuredSeconds): string {
-  const rows = steps.map(({ name, purpose, needs }) => {
-    const seconds = Object.entries(measured).flatMap(([key, value]) => (isNamedBy(name, key) ? [value] : []));
+  const rows = steps.map((step) => {
+    const { name, purpose, needs } = step;
+    const seconds = resultNames(step).flatMap((result) => measured[result] ?? []);
     const duration = seconds.length === 0 ? "?" : formatSeconds(seconds.reduce((sum, value) => sum + value));
     return [name, duration, purpose, needs.join(", ") || "only Node"];
   });
@@ -24,6 +25,16 @@ export function stepsTable(steps: readonly Step[], measured: MeasuredSeconds): s
   ].join("\n");
 }
 
+/** Returns the sum of the steps' durations, and the number of steps and scenarios that it lacks. */
+export function describeTotal(steps: readonly Step[], measured: MeasuredSeconds): string {
+  const names = steps.flatMap(resultNames);
+  const seconds = names.flatMap((name) => measured[name] ?? []);
+  const total = formatSeconds(seconds.reduce((sum, value) => sum + value, 0));
+  const missing = names.length - seconds.length;
+  return missing === 0 ? total : `${total}, and ${String(missing)} unmeasured steps or scenarios`;
+}
+
 function formatSeconds(seconds: number): string {
+  if (seconds >= 2 * 3600) return `${(seconds / 3600).toFixed(1)} h`;
   return seconds < 100 ? `${String(Math.max(1, seconds))} s` : `${String(Math.round(seconds / 60))} min`;
 }

@@ -1,3 +1,6 @@
+import { readdirSync } from "node:fs";
+import { basename, join } from "node:path";
+import { repositoryRoot } from "../repository-root.ts";
 import type { Step } from "./step.ts";
 import { BASIC_STEPS } from "./steps/basic.ts";
 import { COMPATIBILITY_STEPS } from "./steps/compatibility.ts";
@@ -5,17 +8,12 @@ import { CORE_STEPS } from "./steps/core.ts";
 import { ON_DEMAND_STEPS } from "./steps/on-demand.ts";
 import { OPERATOR_STEPS } from "./steps/operator.ts";
 import { PACKAGE_STEPS } from "./steps/package.ts";
+import { longSearches, RELEASE_ONLY } from "./steps/release.ts";
 import { SERVER_STEPS } from "./steps/server.ts";
 import { TIMED_STEPS } from "./steps/timed.ts";
 
-const verify = [
-  ...BASIC_STEPS,
-  ...SERVER_STEPS,
-  ...COMPATIBILITY_STEPS,
-  ...OPERATOR_STEPS,
-  ...PACKAGE_STEPS,
-  ...TIMED_STEPS,
-];
+const untimed = [...BASIC_STEPS, ...SERVER_STEPS, ...COMPATIBILITY_STEPS, ...OPERATOR_STEPS, ...PACKAGE_STEPS];
+const verify = [...untimed, ...longSearches(untimed), ...TIMED_STEPS];
 
 /** Everything that can be run by its name. */
 export const STEPS: readonly Step[] = [...verify, ...CORE_STEPS, ...ON_DEMAND_STEPS];
@@ -23,6 +21,32 @@ export const STEPS: readonly Step[] = [...verify, ...CORE_STEPS, ...ON_DEMAND_ST
 /** Returns the step with this name, if there is one. */
 export function findStep(name: string): Step | undefined {
   return STEPS.find((step) => step.name === name);
+}
+
+/** Returns the names under which a step's results are recorded: its own, or `STEP/PART` for each of its parts. */
+export function resultNames({ name, parts }: Step): readonly string[] {
+  return parts ? (parts.names ?? sharedScenarios(parts.flag)).map((part) => `${name}/${part}`) : [name];
+}
+
+/** Lists the scenarios without a step of their own. It goes by their files, because loading them needs the npm packages. */
+function sharedScenarios(flag: string): readonly string[] {
+  const files = readdirSync(join(repositoryRoot, "test/e2e/scenarios")).filter((file) => file.endsWith(".ts"));
+  const hasOwnStep = (id: string): boolean => verify.some(({ args }) => args.at(-2) === flag && args.at(-1) === id);
+  return files
+    .map((file) => basename(file, ".ts"))
+    .filter((id) => !hasOwnStep(id))
+    .toSorted();
+}
+
+/** Returns the set-up steps of `verify`, and those of its untimed steps and scenarios whose names are wanted. */
+function partOfVerify(isWanted: (name: string) => boolean): readonly Step[] {
+  return verify
+    .filter(({ needs }) => !needs.includes("idle CPUs"))
+    .flatMap((step) => {
+      const wanted = resultNames(step).filter(isWanted);
+      if (wanted.length === 0 && !step.isSetUp) return [];
+      return step.parts ? { ...step, parts: { ...step.parts, names: wanted.map((name) => basename(name)) } } : step;
+    });
 }
 
 function named(...names: readonly string[]): readonly Step[] {
@@ -35,8 +59,11 @@ function named(...names: readonly string[]): readonly Step[] {
 
 const SHORT_SUITES = ["crash-short", "catch-up-short", "fuzz-short"];
 
+/** The name of a tier. */
+export type Tier = "integration" | "compat" | "e2e" | "ci" | "nightly" | "prerelease" | "verify";
+
 /** The steps of each tier. A tier is a named selection of steps. */
-export const TIERS: Readonly<Record<"integration" | "compat" | "e2e" | "ci" | "verify", readonly Step[]>> = {
+export const TIERS: Readonly<Record<Tier, readonly Step[]>> = {
   // It needs Linux and a few common programs, but no root and no Go.
   integration: named("build", "long-simulations", "processes", "package", "permits", "membership", ...SHORT_SUITES),
   compat: named(
@@ -62,5 +89,8 @@ export const TIERS: Readonly<Record<"integration" | "compat" | "e2e" | "ci" | "v
     "core-beside-etcd",
     "core-scenarios",
   ),
+  // It must take at most six hours on two cores.
+  nightly: partOfVerify((name) => !RELEASE_ONLY.includes(name)),
+  prerelease: partOfVerify((name) => RELEASE_ONLY.includes(name)),
   verify,
 };

@@ -4,13 +4,13 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { hashKvOfFile } from "../../../server/cli/etcdutl/hash-kv-of-file.ts";
 import { ArchivedCluster, keyLines } from "../../support/backup/archived-cluster.ts";
+import { HAS_LONG_CASES, TEST_SEED } from "../../support/harness/test-seed.ts";
 import { run, startEtcd } from "../../support/members/etcd-binaries.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 
-const SEEDS = Array.from({ length: Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1) }, (_, index) => index + 1);
-const STEP_COUNT = SEEDS.length > 1 ? 200 : 100;
-const FAULT_COUNT = SEEDS.length > 1 ? 16 : 6;
+const STEP_COUNT = HAS_LONG_CASES ? 200 : 100;
+const FAULT_COUNT = HAS_LONG_CASES ? 16 : 6;
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 const keyNumber = fc.integer({ min: 10, max: 49 });
@@ -122,7 +122,7 @@ class History {
 }
 
 describe.each(["source", "etcd"])("an archive of a cluster's changes (server: %s)", (server) => {
-  test.each(SEEDS)(
+  test.each([TEST_SEED])(
     "rebuilds the contents that the cluster had when it was compacted at the target revision (seed %i)",
     async (seed) => {
       const cluster = await ArchivedCluster.start(serverBinary(server));
@@ -186,7 +186,7 @@ const toRefusedOutcome = (error) => {
   return "Refused";
 };
 
-test.each(SEEDS)(
+test.each([TEST_SEED])(
   "with files that are lost, damaged or in cold storage, a rebuild either restores the exact contents or is refused (seed %i)",
   async (seed) => {
     const cluster = await ArchivedCluster.start(serverBinary("source"));

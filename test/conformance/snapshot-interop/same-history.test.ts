@@ -5,9 +5,10 @@ import { startServer } from "../../support/members/etcd-binaries.ts";
 import { RandomOperations } from "../../support/clients/random-operations.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { HAS_LONG_CASES, TEST_SEED } from "../../support/harness/test-seed.ts";
 
-/** The number of calls per seed. `KVORUM_HISTORY=all` selects the long run. */
-const OPERATION_COUNT = process.env["KVORUM_HISTORY"] === "all" ? 10_000 : 4000;
+/** The number of calls per seed. */
+const OPERATION_COUNT = HAS_LONG_CASES ? 10_000 : 4000;
 const HASH_CHECK_INTERVAL = 500;
 
 /**
@@ -27,8 +28,8 @@ async function collectHashes(client: Client, operations: RandomOperations): Prom
 }
 
 test.each([
-  ["etcd", 1, "source"],
-  ["etcd-3.7", 20_26, "source-3.7"],
+  ["etcd", TEST_SEED, "source"],
+  ["etcd-3.7", TEST_SEED + 2025, "source-3.7"],
 ])(
   "the same calls get the same responses and hashes from Kvorum and from %s (seed %d)",
   async (reference, seed, server) => {

@@ -22,10 +22,7 @@ export const scenario: Scenario = {
     const { damage, healthy } = await waitForDamage(cluster, "x-0");
     const [finding] = damage.findings;
     test.check(
-      healthy &&
-        finding.key === (test.isPlain ? undefined : UNREAD_KEY) &&
-        finding.revision === revision &&
-        finding.file.endsWith(".val"),
+      healthy && finding.key === UNREAD_KEY && finding.revision === revision && finding.file.endsWith(".val"),
       `the leader still serves, and the status has its damage after ${secondsSince(fromMs)}: ${JSON.stringify(damage)}`,
     );
     await waitForReplacement(test, cluster, "x-0", ids);

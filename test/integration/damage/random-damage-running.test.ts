@@ -7,11 +7,11 @@ import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import { Auth, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { readDatabase } from "../../../server/snapshot/snapshot-file.ts";
 import { bytes, EtcdClient } from "../../support/clients/etcd-client.ts";
-import { TEST_SEED } from "../../support/harness/test-seed.ts";
+import { HAS_LONG_CASES, TEST_SEED } from "../../support/harness/test-seed.ts";
 import { filesEndingWith, flipBit, overwrite } from "../../support/storage/damaged-files.ts";
 import { base64, LoneMember } from "./lone-member.ts";
 
-const RUNS = Number(process.env["KVORUM_DAMAGE_RUNS"] ?? 10);
+const RUNS = HAS_LONG_CASES ? 30 : 10;
 const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
 const COMPACTED = 450n;
 const FAILED = "failed";

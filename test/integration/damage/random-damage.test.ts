@@ -4,12 +4,11 @@ import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
-import { TEST_SEED } from "../../support/harness/test-seed.ts";
+import { HAS_LONG_CASES, TEST_SEED } from "../../support/harness/test-seed.ts";
 import { filesEndingWith, overwrite } from "../../support/storage/damaged-files.ts";
 import { base64, LoneMember, NO_FLUSH } from "./lone-member.ts";
 
-const SHORT_RUNS = 10;
-const RUNS = Number(process.env["KVORUM_DAMAGE_RUNS"] ?? SHORT_RUNS);
+const RUNS = HAS_LONG_CASES ? 30 : 10;
 /** A run first picks one of these kinds of file. One of the tables holds the saved index. */
 const FILE_KINDS = [/\.val$/, /\.ldb$/, /\.ldb$/, /\.log$/, /(MANIFEST-\d+|CURRENT)$/, /\.wal$/];
 
@@ -29,7 +28,7 @@ beforeAll(async () => {
   const random = seededRandom(TEST_SEED);
   originals.push(await makeOriginal(random, { keepsWal: true, savesIndex: false, isKilled: false }));
   originals.push(await makeOriginal(random, { keepsWal: false, savesIndex: true, isKilled: true }));
-  if (RUNS > SHORT_RUNS)
+  if (HAS_LONG_CASES)
     originals.push(await makeOriginal(random, { keepsWal: false, savesIndex: false, isKilled: true }));
 });
 

@@ -1,6 +1,6 @@
 import type { FaultKind } from "./faults.ts";
 import { DEFAULT_FAULTS, FORESEEABLE_FAULTS, type Run, runAndReport } from "./runs.ts";
-import { parseNumber, suiteCommand } from "../../support/harness/suite-command.ts";
+import { parseNumber, seedOption, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 
 const KINDS = [...new Set([...DEFAULT_FAULTS, ...FORESEEABLE_FAULTS, "operator cut off"])];
@@ -24,7 +24,7 @@ cluster does not reach its desired state after the faults stop. Without options,
   .option("--nodes", "cross every operation, or with --recovered the recovery, with dead and cordoned nodes", false)
   .option("--damaged", "cross every operation with damaged members, and with an operator that is cut off", false)
   .option("--courses <n>", "run N random walks, for state spaces that are too large to explore fully", parseNumber)
-  .option("--seed <n>", "seed of the random walks", parseNumber, 1)
+  .addOption(seedOption("seed of the random walks"))
   .parse()
   .opts();
 

@@ -3,3 +3,6 @@ if (!/^-?\d+$/.test(seedText)) throw new Error(`KVORUM_SEED must be an integer, 
 
 /** The seed of the randomized tests. It is fixed unless `KVORUM_SEED` is set, as `npm run verify` does with a random value. */
 export const TEST_SEED = Number(seedText);
+
+/** Whether the randomized tests that have two sizes run their longer cases, as the searches of `npm run verify` do. */
+export const HAS_LONG_CASES: boolean = process.env["KVORUM_LONG_CASES"] === "1";

@@ -2,7 +2,7 @@ import { existsSync, globSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { describeUnmetNeeds } from "../../../tools/verify/needs.ts";
 import { resolvePath, stepOfFile } from "../../../tools/verify/resolve-path.ts";
-import { stepsTable } from "../../../tools/verify/steps-table.ts";
+import { describeTotal, stepsTable } from "../../../tools/verify/steps-table.ts";
 import { listLongerFiles, listUnitFiles, matchesFilter } from "../../../tools/verify/test-files.ts";
 import { findStep, STEPS, TIERS } from "../../../tools/verify/tiers.ts";
 
@@ -72,9 +72,9 @@ test("a missing program is named with its package, and one that the tests fetch 
 
 test("the list gives each step's duration, purpose and needs", () => {
   const table = stepsTable(["scenarios", "models", "sim"].map(findStep), {
-    "scenarios/a": 100,
-    "scenarios/b": 140,
-    "scenarios-plain/a": 900,
+    "scenarios/create": 100,
+    "scenarios/scale": 140,
+    "scenarios-plain/create": 900,
     sim: 7,
   });
   expect(
@@ -87,4 +87,11 @@ test("the list gives each step's duration, purpose and needs", () => {
     ["models", "?", findStep("models").purpose, "spin, gcc"],
     ["sim", "7 s", findStep("sim").purpose, "only Node"],
   ]);
+});
+
+test("a list's total says how many durations it lacks", () => {
+  const steps = ["scenarios-plain", "sim"].map(findStep);
+  const measured = { "scenarios-plain/create": 3600, sim: 5400, models: 900 };
+  expect(describeTotal(steps, measured)).toBe("2.5 h, and 2 unmeasured steps or scenarios");
+  expect(describeTotal(steps.slice(1), measured)).toBe("90 min");
 });

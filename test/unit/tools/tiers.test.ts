@@ -6,15 +6,14 @@ import { parse } from "yaml";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { readMeasuredSeconds, withOutcomes } from "../../../tools/verify/measured-seconds.ts";
 import {
-  allResultNames,
-  expectedSeconds,
   MAX_JOB_SECONDS,
   planNightly,
   UNMEASURED_SCENARIO_SECONDS,
   type NightlyJob,
 } from "../../../tools/verify/plan-nightly.ts";
 import { commandOf } from "../../../tools/verify/step.ts";
-import { TIERS } from "../../../tools/verify/tiers.ts";
+import { RELEASE_ONLY } from "../../../tools/verify/steps/release.ts";
+import { resultNames, TIERS } from "../../../tools/verify/tiers.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** GitHub's limit for one matrix. */
@@ -22,33 +21,55 @@ const MAX_JOBS = 256;
 const verify = TIERS.verify;
 const measured = readMeasuredSeconds();
 const outcome = (name: string, seconds: number, failed = 0) => ({ name, seconds, failed, passed: 1, missed: [] });
+const LISTS = ["nightly", "prerelease"];
+const testNames = (steps) =>
+  steps
+    .filter(({ isSetUp }) => !isSetUp)
+    .flatMap(resultNames)
+    .toSorted();
+const allJobs = LISTS.flatMap((list) => planNightly(TIERS[list], measured));
 const workflowJobs = (name: string) =>
   parse(readFileSync(join(repositoryRoot, `.github/workflows/${name}.yaml`), "utf8")).jobs;
 
-test("the nightly workflow gets a job for each step of verify whose needs a shared runner meets, before npm ci", () => {
-  const folder = tempFolder();
-  cpSync(join(repositoryRoot, "tools"), join(folder, "tools"), {
-    recursive: true,
-    filter: (path) => !path.endsWith("tools/site/node_modules"),
-  });
-  symlinkSync(join(repositoryRoot, "test"), join(folder, "test"));
-  writeFileSync(join(folder, "package.json"), '{"type": "module"}');
-  const output = execFileSync(process.execPath, ["tools/verify/nightly-jobs.ts"], { cwd: folder, encoding: "utf8" });
-  const jobs = (JSON.parse(output) as readonly NightlyJob[]).map(({ name }) => name);
-  const omitted = verify.filter(({ name, parts }) => !jobs.includes(parts ? `${name} 1` : name));
-  expect(omitted).toEqual(
-    verify.filter(
-      ({ isSetUp, needs }) => isSetUp === true || needs.includes("idle CPUs") || needs.includes("cgroup v1"),
-    ),
-  );
-  expect(jobs).toEqual(expect.arrayContaining(["unit", "processes", "sim", "scenarios 2", "mild-faults"]));
-  expect(new Set(jobs).size).toBe(jobs.length);
-  expect(jobs.length).toBeLessThanOrEqual(MAX_JOBS);
+test("each step and scenario of verify is in the nightly list, in the prerelease list, or timed", () => {
+  const timed = verify.filter(({ needs }) => needs.includes("idle CPUs"));
+  expect(testNames([...TIERS.nightly, ...TIERS.prerelease, ...timed])).toEqual(testNames(verify));
+  expect(testNames(TIERS.prerelease)).toEqual(RELEASE_ONLY.toSorted());
 });
+
+test.each(LISTS)(
+  "the workflow gets a job for each %s step whose needs a shared runner meets, before npm ci",
+  (list) => {
+    const folder = tempFolder();
+    cpSync(join(repositoryRoot, "tools"), join(folder, "tools"), {
+      recursive: true,
+      filter: (path) => !path.endsWith("tools/site/node_modules"),
+    });
+    symlinkSync(join(repositoryRoot, "test"), join(folder, "test"));
+    writeFileSync(join(folder, "package.json"), '{"type": "module"}');
+    const output = execFileSync(process.execPath, ["tools/verify/nightly-jobs.ts", list], {
+      cwd: folder,
+      encoding: "utf8",
+    });
+    const jobs = (JSON.parse(output) as readonly NightlyJob[]).map(({ name }) => name);
+    const omitted = TIERS[list].filter(({ name, parts }) => !jobs.includes(parts ? `${name} 1` : name));
+    expect(omitted).toEqual(
+      TIERS[list].filter(({ isSetUp, needs }) => isSetUp === true || needs.includes("cgroup v1")),
+    );
+    expect(jobs).toEqual(
+      expect.arrayContaining(
+        list === "nightly" ? ["unit", "processes", "sim", "scenarios 1"] : ["sim-long", "scenarios 1", "mild-faults"],
+      ),
+    );
+    expect(new Set(jobs).size).toBe(jobs.length);
+    expect(jobs.length).toBeLessThanOrEqual(MAX_JOBS);
+  },
+);
 
 test("the nightly workflow takes its matrix from that list", () => {
   const jobs = workflowJobs("nightly");
-  expect(jobs.plan.steps.find(({ id }) => id === "list").run).toContain("node tools/verify/nightly-jobs.ts");
+  expect(jobs.plan.steps.find(({ id }) => id === "list").run).toContain('node tools/verify/nightly-jobs.ts "$LIST"');
+  expect(jobs.report.steps[0].run).toContain('"context=$LIST"');
   expect(jobs.verify.strategy.matrix).toEqual({ include: "${{ fromJSON(needs.plan.outputs.jobs) }}" });
 });
 
@@ -58,40 +79,29 @@ test("the nightly workflow checks the pinned Node in a step that cannot fail the
   );
 });
 
-test.each(["scenarios", "scenarios-plain"])(
-  "the jobs of %s run each scenario without a step of its own once",
-  (step) => {
-    const cwd = join(repositoryRoot, "test/e2e/scenarios");
-    const files = globSync("*.ts", { cwd }).filter(
-      (file) => !readFileSync(join(cwd, file), "utf8").includes("hasOwnStep: true"),
-    );
-    const names = planNightly(measured).flatMap(({ steps }) => steps.split(" "));
-    expect(names.filter((name) => name.startsWith(`${step}/`)).toSorted()).toEqual(
-      files.map((file) => `${step}/${file.replace(/\.ts$/, "")}`).toSorted(),
-    );
-  },
-);
+test("the jobs of both lists run each scenario without a step of its own once, and three without TLS", () => {
+  const cwd = join(repositoryRoot, "test/e2e/scenarios");
+  const ids = globSync("*.ts", { cwd })
+    .filter((file) => !readFileSync(join(cwd, file), "utf8").includes("hasOwnStep: true"))
+    .map((file) => file.replace(/\.ts$/, ""));
+  const partsOf = (step) =>
+    allJobs
+      .flatMap(({ steps }) => steps.split(" "))
+      .flatMap((name) => (name.startsWith(`${step}/`) ? name.slice(step.length + 1) : []));
+  expect(partsOf("scenarios").toSorted()).toEqual(ids.toSorted());
+  expect(partsOf("scenarios-plain").map((id) => ids.includes(id))).toEqual([true, true, true]);
+});
 
 test("no nightly job is expected to take more than half of its time limit", () => {
   const secondsOf = (name: string): number =>
-    name.includes("/") ? expectedSeconds(name, measured) : (measured[name] ?? 0);
-  const seconds = planNightly(measured).map(({ steps }) =>
-    steps.split(" ").reduce((sum, name) => sum + secondsOf(name), 0),
-  );
+    name.includes("/") ? (measured[name] ?? UNMEASURED_SCENARIO_SECONDS) : (measured[name] ?? 0);
+  const seconds = allJobs.map(({ steps }) => steps.split(" ").reduce((sum, name) => sum + secondsOf(name), 0));
   expect(2 * Math.max(...seconds)).toBeLessThanOrEqual(workflowJobs("nightly").verify["timeout-minutes"] * 60);
 });
 
-test.each([
-  [{ "scenarios-plain/create": 5, "scenarios/create": 7 }, 5],
-  [{ "scenarios/create": 7 }, 7],
-  [{ "scenarios/scale": 7 }, UNMEASURED_SCENARIO_SECONDS],
-])("with the durations %j, a scenario without TLS counts as %i s", (durations, seconds) => {
-  expect(expectedSeconds("scenarios-plain/create", durations)).toBe(seconds);
-});
-
 test("measured scenarios share a job if they fit, and one that fills a job runs alone", () => {
-  const fast = Object.fromEntries(allResultNames(verify).map((name) => [name, 1]));
-  const jobs = planNightly({ ...fast, "scenarios/create": MAX_JOB_SECONDS }).filter(({ name }) =>
+  const fast = Object.fromEntries(verify.flatMap(resultNames).map((name) => [name, 1]));
+  const jobs = planNightly(TIERS.nightly, { ...fast, "scenarios/create": MAX_JOB_SECONDS }).filter(({ name }) =>
     name.startsWith("scenarios "),
   );
   expect(jobs).toMatchObject([{ name: "scenarios 1" }, { name: "scenarios 2", steps: "scenarios/create" }]);

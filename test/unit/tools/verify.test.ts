@@ -136,6 +136,31 @@ test.each([
   expect(runStep({ name: "a", needs: [], program: ["vitest"], args }).outcomes).toMatchObject([expected]);
 });
 
+const SHOW_SEED = "verdicts.check(1 < 2, `got ${process.env.KVORUM_SEED}`);";
+const seedsIn = (text, pattern) => Array.from(text.matchAll(pattern), ([, seed]) => seed);
+
+test("a search gives each run a new, printed seed, and ends at the first failure with the command that repeats it", () => {
+  const counter = JSON.stringify(join(tempFolder(), "runs"));
+  const step = suiteStep(`${SHOW_SEED}
+    const fs = await import("node:fs");
+    fs.appendFileSync(${counter}, "x");
+    if (fs.statSync(${counter}).size === 3) throw 1;`);
+  const { stdout, lastLine } = runStep({ ...step, budgetSeconds: 3600 }, { KVORUM_SEED: undefined });
+  const seeds = seedsIn(stdout, /^ok +got (\d+)$/gm);
+  expect(new Set(seeds).size).toBeGreaterThan(1);
+  expect(seedsIn(stdout, /with seed (\d+)$/gm)).toEqual(seeds);
+  expect(stdout).toContain(`KVORUM_SEED=${seeds[2]} npm run verify -- a\n`);
+  expect(lastLine).toBe("3 passed, 1 failed");
+});
+
+test.each([
+  ["has no budget", 0, undefined, /^\d+$/],
+  ["is given a seed", 3600, "7", /^7$/],
+])("a search that %s runs once", (_, budgetSeconds, KVORUM_SEED, seeds) => {
+  const { stdout } = runStep({ ...suiteStep(SHOW_SEED), budgetSeconds }, { KVORUM_SEED });
+  expect(seedsIn(stdout, /^ok +got (\d+)$/gm).join()).toMatch(seeds);
+});
+
 function suiteScript(body) {
   return `
     import { Verdicts } from ${JSON.stringify(import.meta.resolve("../../support/harness/verdicts.ts"))};

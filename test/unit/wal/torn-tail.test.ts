@@ -39,7 +39,7 @@ test("repeated power cuts at any point neither lose a synced entry nor fabricate
         wal = opened.wal;
       }
     }),
-    { numRuns: Number(process.env["KVORUM_PROPERTY_RUNS"] ?? 150) },
+    { numRuns: 150 },
   );
 });
 
@@ -179,6 +179,6 @@ test("a flipped bit either fails the read or loses only the tail of the log", as
         expect(error).toBeInstanceOf(WalError);
       }
     }),
-    { numRuns: Number(process.env["KVORUM_PROPERTY_RUNS"] ?? 400) },
+    { numRuns: 400 },
   );
 });

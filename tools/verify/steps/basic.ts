@@ -1,4 +1,4 @@
-import { node, step, STEP_REPORTER, testFiles, unitFiles, withEnv, withRandomSeed, type Step } from "../step.ts";
+import { node, search, step, STEP_REPORTER, testFiles, unitFiles, type Step } from "../step.ts";
 
 /** The build, and the tests that need no other server. */
 export const BASIC_STEPS: readonly Step[] = [
@@ -27,25 +27,20 @@ export const BASIC_STEPS: readonly Step[] = [
     [],
     testFiles("test/simulation/"),
   ),
-  step("random-seeds", "The unit tests with a new seed", [], withRandomSeed(unitFiles("test/unit/"))),
+  step("random-seeds", "The unit tests with new seeds", [], search(unitFiles("test/unit/"))),
   step(
     "sim",
     "Clusters on virtual time, with crashes and partitions",
     [],
-    node("tools/verify/sim.ts", "--seeds", "2000"),
+    search(node("tools/verify/sim.ts", "--seeds", "50")),
   ),
   step(
     "sim-standby",
     "Simulated switchovers, with crashes and cuts",
     [],
-    node("tools/verify/sim.ts", "--standby", "--seeds", "500"),
+    search(node("tools/verify/sim.ts", "--standby", "--seeds", "25")),
   ),
-  step(
-    "archive-windows",
-    "Random gaps in an archive, with a new seed",
-    [],
-    withRandomSeed(withEnv("KVORUM_ARCHIVE_SEEDS=50", unitFiles("archive-windows"))),
-  ),
+  step("archive-windows", "Random gaps in an archive", [], search(unitFiles("archive-windows"))),
   step("models", "Every state of the models of early commit and leases", ["spin", "gcc"], node("test/models/run.ts")),
   step("mutants", "A test fails for each listed bug", [], node("test/mutants/run.ts")),
   step("site", "The site's links, search, phone layout and themes", ["Chromium"], node("test/site/run.ts")),

@@ -1,4 +1,15 @@
-import { node, step, suite, testFiles, withEnv, withIoThreads, withRandomSeed, type Step } from "../step.ts";
+import {
+  node,
+  search,
+  step,
+  suite,
+  testFiles,
+  withEnv,
+  withIoThreads,
+  withLongCases,
+  withRandomSeed,
+  type Step,
+} from "../step.ts";
 
 const CONFORMANCE = "tools/etcd-suites/conformance.ts";
 const ROBUSTNESS = "tools/etcd-suites/robustness.ts";
@@ -16,13 +27,13 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "same-history",
     "10,000 random calls per seed get etcd's answers",
     ["Linux", "etcd"],
-    withEnv("KVORUM_HISTORY=all", testFiles("same-history")),
+    search(withLongCases(testFiles("same-history"))),
   ),
   step(
     "same-log",
-    "Writes in any protobuf encoding get etcd's log entries, with a new seed",
+    "Writes in any protobuf encoding get etcd's log entries",
     ["Linux", "etcd"],
-    withRandomSeed(testFiles("test/conformance/encodings/")),
+    search(testFiles("test/conformance/encodings/")),
   ),
   step("etcd-common", "The common suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE)),
   step("etcd-e2e", "The e2e suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE, "--suite", "e2e")),

@@ -1,4 +1,4 @@
-import { node, step, suite, testFiles, withEnv, withRandomSeed, type Step } from "../step.ts";
+import { node, search, step, suite, testFiles, withEnv, withLongCases, type Step } from "../step.ts";
 
 const E2E = "test/e2e/run.ts";
 const EXPLORE = "test/simulation/operator/explore.ts";
@@ -41,7 +41,7 @@ export const OPERATOR_STEPS: readonly Step[] = [
     "archive-seeds",
     "Archives of random histories restore like etcd's data",
     ["Linux", "etcd"],
-    withEnv("KVORUM_ARCHIVE_SEEDS=10", testFiles("conformance/archive")),
+    search(withLongCases(testFiles("conformance/archive"))),
   ),
   step(
     "volume-renewal",
@@ -59,7 +59,7 @@ export const OPERATOR_STEPS: readonly Step[] = [
     "disasters-explored",
     "Two simulated sites meet random disasters",
     [],
-    withRandomSeed(withEnv("KVORUM_DISASTER_COURSES=200", testFiles("disasters/exploration"))),
+    search(withLongCases(testFiles("disasters/exploration", "disasters/logins"))),
   ),
   step(
     "plan-explored",
@@ -77,7 +77,7 @@ export const OPERATOR_STEPS: readonly Step[] = [
     "plan-random",
     "Random courses of the planner with five members",
     [],
-    node(EXPLORE, "--members", "5", "--faults", "2", "--courses", "50000"),
+    search(node(EXPLORE, "--members", "5", "--faults", "2", "--courses", "5000")),
   ),
   step(
     "damage-explored",
@@ -89,7 +89,7 @@ export const OPERATOR_STEPS: readonly Step[] = [
     "damage-random",
     "Random courses with damaged members",
     [],
-    node(EXPLORE, "--damaged", "--members=5", "--faults=3", "--courses=5000", "--removed=tell"),
+    search(node(EXPLORE, "--damaged", "--members=5", "--faults=3", "--courses=5000", "--removed=tell")),
   ),
   step(
     "recovery-explored",
@@ -109,8 +109,9 @@ export const OPERATOR_STEPS: readonly Step[] = [
     parts: { flag: "--scenario" },
   },
   {
-    ...step("scenarios-plain", "The same without TLS", ["root", "Kubernetes"], node(E2E, "--plain")),
-    parts: { flag: "--scenario" },
+    ...step("scenarios-plain", "Three of them without TLS", ["root", "Kubernetes"], node(E2E, "--plain")),
+    // They cover the bootstrap, a change of membership, and the Jobs of a backup and a restore.
+    parts: { flag: "--scenario", names: ["create", "lose-disk", "in-place"] },
   },
   step(
     "standby",

@@ -1,11 +1,11 @@
 import { test } from "vitest";
+import { HAS_LONG_CASES, TEST_SEED } from "../../../../support/harness/test-seed.ts";
 import { DisasterCourse, PAIRS } from "./disaster-course.ts";
 
-const COURSES = Number(process.env["KVORUM_DISASTER_COURSES"] ?? PAIRS);
-const FIRST_SEED = Number(process.env["KVORUM_SEED"] ?? 1);
-const EPISODES = COURSES > PAIRS ? 3 : 1;
+const COURSES = HAS_LONG_CASES ? 9 : PAIRS;
+const EPISODES = HAS_LONG_CASES ? 3 : 1;
 
-test.each(Array.from({ length: COURSES }, (_, index) => FIRST_SEED + index))(
+test.each(Array.from({ length: COURSES }, (_, index) => TEST_SEED + index))(
   "no disaster costs a last copy, makes a second primary or hides two histories, with seed %i",
   async (seed) => {
     const course = await DisasterCourse.start(2 + (seed % 2));

@@ -1,11 +1,11 @@
 import { afterEach, expect, test } from "vitest";
 import { seededRandom } from "../../../../../server/base/prng.ts";
+import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
 import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 import { createSite, deleteSite, waitForRoles } from "../two-sites.ts";
 import { LoginCourse } from "./login-course.ts";
 
-const COURSES = Number(process.env["KVORUM_LOGIN_COURSES"] ?? 12);
-const FIRST_SEED = Number(process.env["KVORUM_SEED"] ?? 1);
+const COURSES = 12;
 const USERS = { a: "Password", b: "Password", c: "Certificate", d: "Certificate" };
 
 let course;
@@ -36,7 +36,7 @@ const IN_STANDBY = [
   () => course.patch({ auth: { enabled: !course.simulation.cluster("y").spec.auth.enabled } }),
 ];
 
-test.each(Array.from({ length: COURSES }, (_, index) => FIRST_SEED + index))(
+test.each(Array.from({ length: COURSES }, (_, index) => TEST_SEED + index))(
   "a standby that becomes the primary changes no login, with seed %i",
   async (seed) => {
     const random = seededRandom(seed);

@@ -6,7 +6,7 @@ import { resolveTarget } from "../../../../../operator/backup/archive/resolve-ta
 import { encodeSegment, MAX_MARK_DISTANCE_MS } from "../../../../../operator/backup/archive/segment-format.ts";
 
 const START_MS = 1_800_000_000_000;
-const RUNS = 60 * Number(process.env["KVORUM_ARCHIVE_SEEDS"] ?? 1);
+const RUNS = 60;
 
 const seconds = fc.integer({ min: 1, max: 12 });
 const scenarios = fc.record({
