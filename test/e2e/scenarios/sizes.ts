@@ -9,7 +9,7 @@ export const scenario: Scenario = {
   run: async (test) => {
     const cluster = await test.createCluster("x", { replicas: 3 });
     await cluster.waitUntilSettled(3);
-    await refuseEight(test, cluster);
+    await refuseEight(test);
     await hibernateAndResume(test, cluster);
     await scaleToTwo(test, cluster);
     await evictBoth(test, cluster);
@@ -18,7 +18,7 @@ export const scenario: Scenario = {
   },
 };
 
-async function refuseEight(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
+async function refuseEight(test: TestCase): Promise<void> {
   const refusal = await test.refusal("scale", "etcdcluster/x", "--replicas=8");
   test.check(
     refusal?.includes("replicas must be 0 to 7") ?? false,

@@ -28,6 +28,11 @@ const testNames = (steps) =>
     .flatMap(resultNames)
     .toSorted();
 const allJobs = LISTS.flatMap((list) => planNightly(TIERS[list], measured));
+const secondsOf = (name) => measured[name] ?? (name.includes("/") ? UNMEASURED_SCENARIO_SECONDS : 0);
+const partsOf = (step) =>
+  allJobs
+    .flatMap(({ steps }) => steps.split(" "))
+    .flatMap((name) => (name.startsWith(`${step}/`) ? name.slice(step.length + 1) : []));
 const workflowJobs = (name: string) =>
   parse(readFileSync(join(repositoryRoot, `.github/workflows/${name}.yaml`), "utf8")).jobs;
 
@@ -84,17 +89,11 @@ test("the jobs of both lists run each scenario without a step of its own once, a
   const ids = globSync("*.ts", { cwd })
     .filter((file) => !readFileSync(join(cwd, file), "utf8").includes("hasOwnStep: true"))
     .map((file) => file.replace(/\.ts$/, ""));
-  const partsOf = (step) =>
-    allJobs
-      .flatMap(({ steps }) => steps.split(" "))
-      .flatMap((name) => (name.startsWith(`${step}/`) ? name.slice(step.length + 1) : []));
   expect(partsOf("scenarios").toSorted()).toEqual(ids.toSorted());
   expect(partsOf("scenarios-plain").map((id) => ids.includes(id))).toEqual([true, true, true]);
 });
 
 test("no nightly job is expected to take more than half of its time limit", () => {
-  const secondsOf = (name: string): number =>
-    name.includes("/") ? (measured[name] ?? UNMEASURED_SCENARIO_SECONDS) : (measured[name] ?? 0);
   const seconds = allJobs.map(({ steps }) => steps.split(" ").reduce((sum, name) => sum + secondsOf(name), 0));
   expect(2 * Math.max(...seconds)).toBeLessThanOrEqual(workflowJobs("nightly").verify["timeout-minutes"] * 60);
 });
