@@ -56,7 +56,7 @@ export class LogBacklog {
     this.#after = index;
     if (this.#readers.length === 0) return;
     const isEmpty = this.firstIndex === undefined;
-    this.#readers = this.#readers.filter(({ first, entries }) => !isEmpty && first + entries.length >= index);
+    this.#readers = this.#readers.filter((reader) => !isEmpty && nextToLoad(reader) >= index);
   }
 
   /** Returns a term like `Storage.term`. If the entry is not in memory, it starts to read it. */
@@ -75,41 +75,62 @@ export class LogBacklog {
 
   /** Returns a reader whose first entry is `index`, and lets it read ahead. */
   #readerAt(index: Index): Reader {
-    // The nearest reader loses the fewest entries, which another follower may still need.
-    const reader = this.#readers
-      .toSorted((a, b) => a.first - b.first)
-      .findLast(({ first, entries }) => first <= index && index <= first + entries.length) ?? {
-      cursor: this.#options.wal.cursor(index),
-      first: index,
-      entries: [],
-      isLoading: false,
-    };
-    if (index > reader.first) [reader.entries, reader.first] = [reader.entries.slice(index - reader.first), index];
-    this.#readers = [...this.#readers.filter((other) => other !== reader), reader].slice(-MAX_READERS);
+    const reader = this.#nearestReader(index) ?? this.#openReader(index);
+    skipTo(reader, index);
+    this.#markAsUsed(reader);
     if (!reader.isLoading) void this.#readAhead(reader);
     return reader;
   }
 
+  /**
+   * Finds a reader that holds this entry or loads it next. The nearest one loses the fewest entries, which another
+   * follower may still need.
+   */
+  #nearestReader(index: Index): Reader | undefined {
+    const candidates = this.#readers.filter((reader) => reader.first <= index && index <= nextToLoad(reader));
+    return candidates.toSorted((a, b) => a.first - b.first).at(-1);
+  }
+
+  #openReader(index: Index): Reader {
+    return { cursor: this.#options.wal.cursor(index), first: index, entries: [], isLoading: false };
+  }
+
+  /** Makes a reader the most recently used one. If there are too many, the least recently used one is dropped. */
+  #markAsUsed(reader: Reader): void {
+    const others = this.#readers.filter((other) => other !== reader);
+    this.#readers = [...others, reader].slice(-MAX_READERS);
+  }
+
   async #readAhead(reader: Reader): Promise<void> {
     const { log, logger, onLoaded } = this.#options;
-    const next = (): Index => reader.first + reader.entries.length;
     // The first entry has been sent already, and may be large.
     const isFull = (): boolean =>
       reader.entries.length > 1 &&
       payloadSize(reader.entries) + reader.entries.length * ENTRY_OVERHEAD_BYTES >= READ_AHEAD_BYTES;
     reader.isLoading = true;
-    while (this.#readers.includes(reader) && next() < log.firstIndex() && !isFull()) {
+    while (this.#readers.includes(reader) && nextToLoad(reader) < log.firstIndex() && !isFull()) {
       try {
         const loaded = await reader.cursor.read(log.firstIndex() - 1, CHUNK_BYTES);
         reader.entries = reader.entries.concat(loaded);
       } catch (error) {
         if (!this.#readers.includes(reader)) return;
         this.#readers = this.#readers.filter((other) => other !== reader);
-        this.#unreadable = Math.max(this.#unreadable, next());
+        this.#unreadable = Math.max(this.#unreadable, nextToLoad(reader));
         logger.warn("failed to read old entries from the WAL; sending a snapshot instead", { error: messageOf(error) });
       }
       onLoaded();
     }
     reader.isLoading = false;
   }
+}
+
+function nextToLoad({ first, entries }: Reader): Index {
+  return first + entries.length;
+}
+
+/** Drops a reader's entries before `index`. */
+function skipTo(reader: Reader, index: Index): void {
+  if (index === reader.first) return;
+  reader.entries = reader.entries.slice(index - reader.first);
+  reader.first = index;
 }
