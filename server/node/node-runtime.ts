@@ -18,6 +18,8 @@ import type { Leadership } from "../consensus/leadership.ts";
 import { LeaseExpiry } from "../replica/lease-expiry.ts";
 import { LeaseRequests, type LeaseRequestsOptions } from "../replica/lease-requests.ts";
 import { mayCommitEarly } from "../replica/may-commit-early.ts";
+import { ConfChangeQueue } from "../replica/members/conf-change-queue.ts";
+import { PeerVersions } from "../replica/members/peer-versions.ts";
 import { MemberChanges } from "../replica/members/member-changes.ts";
 import { MemberPublisher } from "../replica/members/member-publisher.ts";
 import { MemberService } from "../replica/members/member-service.ts";
@@ -61,6 +63,7 @@ export class NodeRuntime {
   readonly #versionMonitor: VersionMonitor;
   readonly #leases: LeaseRequests;
   readonly #leaseExpiry: LeaseExpiry;
+  readonly #confChanges: ConfChangeQueue;
   readonly #memberChanges: MemberChanges;
   readonly #corruptionCheck: CorruptionCheck;
   readonly #leaderTransfer: LeaderTransfer;
@@ -97,7 +100,8 @@ export class NodeRuntime {
     const { requestTimeoutMs, electionTimeoutMs } = this.#requests;
     this.#spaceAlarm = new SpaceAlarm({ ...shared, ...this.#state, requestTimeoutMs, catchUp });
     this.#effects = this.#makeEffects();
-    this.#versionMonitor = new VersionMonitor({ ...config, ...shared, log: this.#log, onVersion });
+    const peerVersions = new PeerVersions(shared);
+    this.#versionMonitor = new VersionMonitor({ ...config, ...shared, log: this.#log, peerVersions, onVersion });
     const leaseOptions = this.#leaseOptions();
     this.#leases = new LeaseRequests(leaseOptions);
     this.#leaseExpiry = new LeaseExpiry(leaseOptions);
@@ -108,7 +112,6 @@ export class NodeRuntime {
       corruptCheckMs: config.corruptCheckMs,
       compactHashCheckMs: config.compactHashCheckMs,
     });
-    this.#memberChanges = this.#makeMemberChanges();
     this.#snapshotTransfer = new SnapshotTransfer({
       state: this.#state,
       replica,
@@ -124,6 +127,13 @@ export class NodeRuntime {
     });
     const members = (): readonly Member[] => replica.machine.membership.members;
     this.#leaderTransfer = new LeaderTransfer({ ...shared, members, log: this.#log, electionTimeoutMs });
+    const changing = { ...config, ...shared, ...this.#requests, log: this.#log, peerVersions };
+    this.#confChanges = new ConfChangeQueue(changing);
+    this.#memberChanges = new MemberChanges({
+      ...changing,
+      confChanges: this.#confChanges,
+      leaderTransfer: this.#leaderTransfer,
+    });
     this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
     this.#state.compactor.start();
     this.#publisher = new MemberPublisher({
@@ -147,6 +157,7 @@ export class NodeRuntime {
       leadership,
       clock,
       changes: this.#memberChanges,
+      confChanges: this.#confChanges,
       electionTimeoutMs: this.#requests.electionTimeoutMs,
       catchUp: () => this.#requests.readBarrier.wait(),
       stats: this.#state.stats,
@@ -351,24 +362,6 @@ export class NodeRuntime {
     });
   }
 
-  #makeMemberChanges(): MemberChanges {
-    const { selfId, replica } = this.#recovered;
-    return new MemberChanges({
-      selfId,
-      replica,
-      log: this.#log,
-      leadership: this.#leadership,
-      clock: this.#dependencies.clock,
-      nextId: this.#requests.nextId,
-      strictReconfigCheck: this.#config.strictReconfigCheck,
-      requestTimeoutMs: this.#requests.requestTimeoutMs,
-      moveLeaderFrom: (id) => this.#leaderTransfer.transferFrom(id, 2 * this.#requests.electionTimeoutMs),
-      canUseJoint: (mustRespond) => this.#versionMonitor.allAreKvorum(mustRespond),
-      canSwap: (successor, replaced) => this.#versionMonitor.canSwap(successor, replaced),
-      canShareUrl: (replaced) => this.#versionMonitor.canShareUrl(replaced),
-    });
-  }
-
   #onLeader(previous: NodeId): void {
     const { leader } = this.#leadership;
     this.#recovered.removalMarker.onLeader(leader);
@@ -381,7 +374,7 @@ export class NodeRuntime {
     replica.confState = confStateAfter(replica.confState, outcome.effective);
     this.#log.applyConfChange(outcome.effective);
     this.#effects.onApplyEvents(outcome.applyEvents);
-    this.#memberChanges.onApplied(outcome, change, replica.confState.votersOutgoing.length > 0);
+    this.#confChanges.onApplied(outcome, change, replica.confState.votersOutgoing.length > 0);
     logConfChange(this.#dependencies.logger, outcome, replica.confState);
   }
 
@@ -399,7 +392,7 @@ export class NodeRuntime {
   #failPendingRequests(): void {
     this.#requests.proposals.fail("stopped");
     this.#requests.readBarrier.fail("stopped");
-    this.#memberChanges.fail();
+    this.#confChanges.fail();
     this.#state.applied.fail("stopped");
   }
 

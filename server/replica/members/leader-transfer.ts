@@ -57,7 +57,7 @@ export class LeaderTransfer {
    * If the given voter is the leader, moves leadership to another voter, preferably this member. Works on any member,
    * and resolves even if the transfer fails.
    */
-  async transferFrom(id: NodeId, timeoutMs: number): Promise<void> {
+  async transferFrom(id: NodeId, timeoutMs = this.#defaultTimeoutMs): Promise<void> {
     const { selfId, log, leadership, clock } = this.#options;
     if (leadership.leader !== id) return;
     if (id === selfId) {
@@ -77,7 +77,7 @@ export class LeaderTransfer {
    * chooses the one that has been connected longest. Returns whether another member has become the leader. Returns false
    * without a transfer if this member is not the leader, or if no suitable voter is connected.
    */
-  async transferAway(timeoutMs: number): Promise<boolean> {
+  async transferAway(timeoutMs = this.#defaultTimeoutMs): Promise<boolean> {
     const { selfId, leadership } = this.#options;
     if (!leadership.isLeader) return false;
     const [best] = await this.#rankSuccessors();
@@ -89,7 +89,7 @@ export class LeaderTransfer {
    * Transfers leadership because this member cannot read the snapshot that a follower needs. The successor may be
    * damaged too and hand it back, so each attempt chooses another voter. Rejects if the transfer times out.
    */
-  async transferForSnapshot(timeoutMs: number): Promise<void> {
+  async transferForSnapshot(timeoutMs = this.#defaultTimeoutMs): Promise<void> {
     const { leadership, log, clock, electionTimeoutMs } = this.#options;
     if (!leadership.isLeader) return;
     const { commit } = log.status;
@@ -101,6 +101,10 @@ export class LeaderTransfer {
     if (!successor) return;
     this.#offeredMs.set(successor.id, clock.monotonicMs());
     await this.#transfer(successor.id, timeoutMs);
+  }
+
+  get #defaultTimeoutMs(): number {
+    return 2 * this.#options.electionTimeoutMs;
   }
 
   /** Returns the other connected voters, best first. */

@@ -6,12 +6,14 @@ import type { Leadership } from "../../consensus/leadership.ts";
 import { NodeStats } from "../node-stats.ts";
 import { pause } from "../../ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";
+import type { MemberChanges } from "./member-changes.ts";
 import { StandbyChanges, type StandbyChangesOptions } from "./standby-changes.ts";
 
 /** The delay between attempts to reach the leader. */
 const RETRY_MS = 100;
 
 export interface MemberServiceOptions extends StandbyChangesOptions {
+  readonly changes: MemberChanges;
   readonly leadership: Leadership;
   readonly requestTimeoutMs: number;
   readonly stats?: NodeStats | undefined;

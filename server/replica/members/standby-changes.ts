@@ -8,7 +8,7 @@ import type { PeerCalls } from "../../ports/network.ts";
 import { hashesDiffer } from "../integrity/corruption-check.ts";
 import type { RequestContext } from "../proposals.ts";
 import { memberAddition } from "./member-addition.ts";
-import type { MemberChanges } from "./member-changes.ts";
+import type { ConfChangeQueue } from "./conf-change-queue.ts";
 
 /** A call may have to open a connection to the other site first. */
 const CALL_TIMEOUT_MS = 3000;
@@ -18,7 +18,7 @@ const encoder = new TextEncoder();
 export interface StandbyChangesOptions {
   readonly selfId: NodeId;
   readonly replica: Replica;
-  readonly changes: MemberChanges;
+  readonly confChanges: Pick<ConfChangeQueue, "run">;
   readonly calls: PeerCalls;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
@@ -36,7 +36,7 @@ export class StandbyChanges {
 
   /** Adds a member to the standby, or returns the one that has these URLs. */
   async add(urls: readonly string[], requestContext: RequestContext): Promise<Member> {
-    const { replica, changes, clock, catchUp } = this.#options;
+    const { replica, confChanges, clock, catchUp } = this.#options;
     await catchUp();
     const peerUrls = urls.toSorted();
     const { members } = replica.machine.membership;
@@ -51,13 +51,13 @@ export class StandbyChanges {
     // Once a standby exists, a member that is down must not prevent its repair.
     const mustRespond = !members.some(({ isStandby }) => isStandby);
     await Promise.all(this.#peers.map((peer) => this.#checkRunsKvorum(peer, mustRespond)));
-    await changes.run({ ...addition, requestContext, check: () => Promise.resolve() });
+    await confChanges.run({ ...addition, requestContext, check: () => Promise.resolve() });
     return member;
   }
 
   /** Performs the switchover with this number, unless it or a later one has begun. */
   async switchOver(number: number, requestContext: RequestContext): Promise<void> {
-    const { replica, changes, catchUp } = this.#options;
+    const { replica, confChanges, catchUp } = this.#options;
     await catchUp();
     const hasBegun = (): boolean => number > 0 && number <= replica.machine.membership.switchovers;
     if (hasBegun()) return;
@@ -67,7 +67,7 @@ export class StandbyChanges {
       await Promise.all(this.#peers.map((peer) => this.#checkLevel(peer)));
     };
     const context = encoder.encode(JSON.stringify({ switchover: number }));
-    await changes
+    await confChanges
       .run({ requestContext, changes: swaps, context, check, prepare: () => this.#checkHashes(), isJoint: true })
       .catch((error: unknown) => {
         if (!(error instanceof DomainError && error.fault === "standby-refused")) throw error;

@@ -1,41 +1,28 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
-import type { Log } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { PeerCalls, PeerVersion } from "../../ports/network.ts";
 import { COMPATIBILITIES, type Compatibility } from "../../base/compatibility.ts";
-import type { NodeId } from "../../base/ids.ts";
 import {
   formatStoredVersion,
   isOlderVersion,
   parseStoredVersion,
   type MinorVersion,
 } from "../../base/minor-version.ts";
-import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
+import { newerOf } from "../../cluster/entry-version.ts";
 import { UNDECIDED_CLUSTER_VERSION } from "../../cluster/storage-version.ts";
 import { LEADER_WORK_CONTEXT, type RequestContext } from "../proposals.ts";
 import type { Leadership } from "../../consensus/leadership.ts";
 import type { Command } from "../command.ts";
-import type { Replica } from "../../data-dir/replica.ts";
+import type { PeerVersions } from "./peer-versions.ts";
+import { updateStorageVersion, type StorageVersionOptions } from "./update-storage-version.ts";
 
 /** How often the members' versions are polled (etcd's monitorVersionInterval). */
 export const POLL_INTERVAL_MS = 4000;
-const PEER_TIMEOUT_MS = 1000;
-/** The bytes of the log that are scanned at a time. */
-const PAGE_BYTES = 1024 * 1024;
 
-export interface VersionMonitorOptions {
-  readonly selfId: NodeId;
-  readonly replica: Replica;
+export interface VersionMonitorOptions extends StorageVersionOptions {
   readonly leadership: Leadership;
-  readonly log: Pick<Log, "read">;
-  readonly calls: PeerCalls;
+  readonly peerVersions: Pick<PeerVersions, "fetch">;
   readonly clock: Clock;
-  readonly logger: Logger;
   readonly propose: (command: Command, caller?: undefined, context?: RequestContext) => Promise<unknown>;
   readonly keepsClusterVersion?: boolean | undefined;
-  /** Called when a cluster version is applied, and at each poll, because a snapshot can bring one too. It must not reject. */
-  readonly onVersion?: ((machine: StateMachine) => Promise<void>) | undefined;
 }
 
 /**
@@ -53,11 +40,6 @@ export class VersionMonitor {
    * after that poll.
    */
   #isDecisionPending = false;
-  /**
-   * Whether each member is a Kvorum member, according to its last response. A member may have gone back to etcd since,
-   * so this only chooses the kind of a change. Raft and the transport keep joint changes from an etcd.
-   */
-  readonly #kvorumMembers = new Map<NodeId, boolean>();
 
   constructor(options: VersionMonitorOptions) {
     this.#options = options;
@@ -112,7 +94,8 @@ export class VersionMonitor {
     this.updateStorage().catch(this.#logFailure);
     if (this.#isPolling) return;
     this.#isPolling = true;
-    (this.#options.leadership.isConfirmedLeader ? this.#decideClusterVersion() : this.#fetchVersions())
+    const { leadership, peerVersions } = this.#options;
+    (leadership.isConfirmedLeader ? this.#decideClusterVersion() : peerVersions.fetch())
       .catch(this.#logFailure)
       .finally(() => {
         this.#isPolling = false;
@@ -120,95 +103,10 @@ export class VersionMonitor {
       });
   }
 
-  /**
-   * Updates this member's storage version to match the cluster version. They can differ because the cluster version has
-   * changed, or because the store was changed externally. Every member does this for itself. Also call it when the
-   * cluster version changes.
-   */
-  async updateStorage(): Promise<void> {
-    const { replica, logger } = this.#options;
+  /** Updates this member's storage version. Also call it when the cluster version changes. */
+  updateStorage(): Promise<void> {
     this.#noteClusterVersion();
-    const { clusterVersion: targetClusterVersion } = replica.machine.membership;
-    const requiredVersion = replica.machine.storageVersion.isDowngradeTo(targetClusterVersion)
-      ? await this.#versionRequiredByLog()
-      : undefined;
-    // Read the state again, because it may have changed while the log was scanned.
-    const { membership, storageVersion } = replica.machine;
-    const { clusterVersion, downgrade } = membership;
-    const step = storageVersion.updateToClusterVersion(clusterVersion, () => requiredVersion);
-    void this.#options.onVersion?.(replica.machine);
-    if (step.kind === "same") return;
-    const versions = { "cluster-version": clusterVersion, "storage-version": step.from };
-    if (step.kind === "refused") {
-      logger.error("failed to update storage version", { ...versions, error: step.reason });
-      return;
-    }
-    logger.info("cluster version differs from storage version.", versions);
-    logger.info("updated storage version", { "new-storage-version": step.to });
-    if (!downgrade.isEnabled) return;
-    const { targetVersion } = downgrade;
-    logger.info("The server is ready to downgrade", {
-      "target-version": targetVersion,
-      "server-version": replica.machine.compatibility.version,
-    });
-  }
-
-  /** Returns the newest etcd release that any log entry since the last snapshot requires. */
-  async #versionRequiredByLog(): Promise<MinorVersion | undefined> {
-    let newest: MinorVersion | undefined;
-    let lastIndex = 0;
-    for (;;) {
-      const entries = await this.#options.log.read(lastIndex, PAGE_BYTES);
-      if (entries.length === 0) return newest;
-      newest = newerOf(newest, newestVersionIn(entries));
-      lastIndex = entries.at(-1)?.index ?? lastIndex;
-    }
-  }
-
-  /**
-   * Checks whether every member accepts ConfChangeV2, which only Kvorum members do. For an unreachable member, its last
-   * response is used. With `mustRespond`, every member that has started must respond now.
-   */
-  async allAreKvorum(mustRespond = false): Promise<boolean> {
-    const { selfId, replica } = this.#options;
-    // A standby runs Kvorum, and its silence must not delay a repair of the voters.
-    const peers = this.#peers().filter(({ isStandby }) => !isStandby);
-    const responses = await this.#fetchVersions(peers);
-    if (mustRespond && peers.some(({ name }, index) => name !== "" && !responses[index])) return false;
-    return replica.machine.membership.members.every(
-      // A member that has not started (and so has no name) applies no entries yet. A member that has started but never
-      // responded may run etcd.
-      (member) =>
-        member.id === selfId || member.isStandby === true || (this.#kvorumMembers.get(member.id) ?? member.name === ""),
-    );
-  }
-
-  /**
-   * Checks whether a joint change can swap these members. A dead member may never have responded to this process, and
-   * must still be replaceable. So it is enough if no member is known to run etcd, and Kvorum members are a majority
-   * before and after the swap. If the silent member returns as an etcd, it gets a snapshot in place of the change.
-   */
-  async canSwap(successor: NodeId, replaced: NodeId): Promise<boolean> {
-    if (await this.allAreKvorum()) return true;
-    const { members } = this.#options.replica.machine.membership;
-    const isKvorum = (id: NodeId): boolean | undefined => id === this.#options.selfId || this.#kvorumMembers.get(id);
-    if (members.some(({ id }) => isKvorum(id) === false)) return false;
-    const before = members.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
-    const after = before.map((id) => (id === replaced ? successor : id));
-    return [before, after].every((voters) => voters.filter(isKvorum).length > voters.length / 2);
-  }
-
-  /**
-   * Checks whether a learner may have the peer URL of the voter that it replaces. An etcd never gets that entry, so only
-   * the replaced voter may be one, and only if the other voters can commit without it.
-   */
-  async canShareUrl(replaced: NodeId): Promise<boolean> {
-    const peers = this.#peers().filter(({ id, isStandby }) => id !== replaced && !isStandby);
-    const responses = await this.#fetchVersions(peers);
-    if (peers.some(({ id }) => this.#kvorumMembers.get(id) === false)) return false;
-    if (this.#kvorumMembers.get(replaced) !== false) return true;
-    const voters = this.#options.replica.machine.membership.members.filter(({ isLearner }) => !isLearner);
-    return 1 + peers.filter(({ isLearner }, index) => !isLearner && responses[index]).length > voters.length / 2;
+    return updateStorageVersion(this.#options);
   }
 
   async #decideClusterVersion(): Promise<void> {
@@ -240,31 +138,11 @@ export class VersionMonitor {
    */
   async #fetchSortedVersions(): Promise<readonly string[]> {
     const versions = [formatStoredVersion(this.offeredMode().release)];
-    for (const response of await this.#fetchVersions()) {
+    for (const response of await this.#options.peerVersions.fetch()) {
       if (!response) return [];
       versions.push(`${response.etcdserver.split(".").slice(0, 2).join(".")}.0`);
     }
     return versions.toSorted(compareVersions);
-  }
-
-  #peers() {
-    const { selfId, replica } = this.#options;
-    return replica.machine.membership.members.filter(({ id }) => id !== selfId);
-  }
-
-  #fetchVersions(peers = this.#peers()): Promise<readonly (PeerVersion | undefined)[]> {
-    const { calls } = this.#options;
-    return Promise.all(
-      peers.map(async (member) => {
-        try {
-          const version = await calls.version(member.peerUrls, PEER_TIMEOUT_MS);
-          this.#kvorumMembers.set(member.id, version.kvorum !== undefined);
-          return version;
-        } catch {
-          return undefined;
-        }
-      }),
-    );
   }
 }
 

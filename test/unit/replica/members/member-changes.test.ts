@@ -2,9 +2,10 @@ import { describe, expect, test, vi } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
-import { MemberChanges, type MemberChangesOptions } from "../../../../server/replica/members/member-changes.ts";
+import { ConfChangeQueue } from "../../../../server/replica/members/conf-change-queue.ts";
+import { MemberChanges } from "../../../../server/replica/members/member-changes.ts";
 import { INTERNAL_CONTEXT } from "../../../../server/replica/proposals.ts";
-import type { MemberProgress, ClusterProgress } from "../../../../server/ports/log.ts";
+import type { Log, MemberProgress, ClusterProgress } from "../../../../server/ports/log.ts";
 import { ConfChangeType } from "../../../../server/proto/raft-message.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
@@ -17,7 +18,9 @@ const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext
  */
 type MemberKind = "healthy" | "fresh" | "down" | "unstarted" | "learner" | "successor";
 
-type ChangesLog = MemberChangesOptions["log"];
+const yes = () => Promise.resolve(true);
+
+type ChangesLog = Pick<Log, "proposeConfChange" | "clusterProgress" | "withdrawProposals">;
 
 /**
  * Creates `MemberChanges` for the first of these members, which is the leader. The fake log rejects any change that
@@ -28,6 +31,7 @@ function createMemberChanges(
   match: readonly number[] = [],
   { clock = new ManualClock(), log = {}, leader = 1n, votersOutgoing = [], ...options } = {},
 ) {
+  const { allAreKvorum = yes, canSwap = yes, canShareUrl = yes } = options;
   const { machine } = new TestMachine();
   kinds.forEach((kind, position) => {
     const id = BigInt(position + 1);
@@ -62,7 +66,7 @@ function createMemberChanges(
   const leadership = new TestLeadership();
   leadership.update(leader, leader === 1n, 0);
   let lastId = 0n;
-  return new MemberChanges({
+  const parts = {
     clock,
     leadership,
     selfId: 1n,
@@ -71,12 +75,12 @@ function createMemberChanges(
     nextId: () => ++lastId,
     strictReconfigCheck: true,
     requestTimeoutMs: 1000,
-    moveLeaderFrom: () => Promise.resolve(),
-    canUseJoint: () => Promise.resolve(true),
-    canSwap: () => Promise.resolve(true),
-    canShareUrl: () => Promise.resolve(true),
+    leaderTransfer: { transferFrom: () => Promise.resolve() },
+    peerVersions: { allAreKvorum, canSwap, canShareUrl },
     ...options,
-  });
+  };
+  const queue = new ConfChangeQueue(parts);
+  return Object.assign(new MemberChanges({ ...parts, confChanges: queue }), { queue });
 }
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
@@ -213,8 +217,8 @@ function setUp(kinds, options = {}) {
   const [clock, proposed, outcomes, moves] = [new ManualClock(), [], [], []];
   const proposeConfChange = async (change) => (proposed.push(change), "accepted");
   const log = { proposeConfChange, withdrawProposals: vi.fn() };
-  const moveLeaderFrom = async (id) => void moves.push(id);
-  const changes = createMemberChanges(kinds, [], { clock, log, moveLeaderFrom, ...options });
+  const leaderTransfer = { transferFrom: async (id) => void moves.push(id) };
+  const changes = createMemberChanges(kinds, [], { clock, log, leaderTransfer, ...options });
   const request = async (call) => {
     void call(changes).then(
       () => outcomes.push("done"),
@@ -223,7 +227,7 @@ function setUp(kinds, options = {}) {
     await settle();
   };
   const apply = async (change, { fault, isJoint = false } = {}) => {
-    changes.onApplied({ fault }, change, isJoint);
+    changes.queue.onApplied({ fault }, change, isJoint);
     await settle();
   };
   return { clock, log, changes, proposed, outcomes, moves, request, apply };
@@ -231,7 +235,13 @@ function setUp(kinds, options = {}) {
 
 test.each([
   ["a fourth voter", THREE, {}, addVoter, "joint"],
-  ["a fourth voter while a member does not respond", THREE, { canUseJoint: async (must) => !must }, addVoter, "simple"],
+  [
+    "a fourth voter while a member does not respond",
+    THREE,
+    { allAreKvorum: async (must) => !must },
+    addVoter,
+    "simple",
+  ],
   ["a second voter, whose vote is needed", ["healthy"], {}, addVoter, "simple"],
   ["a third voter", ["healthy", "healthy"], {}, addVoter, "joint"],
   ["an unchecked voter", ["healthy", "unstarted"], { strictReconfigCheck: false }, addVoter, "simple"],
@@ -245,14 +255,14 @@ test.each([
   ["the same beside etcd", THREE, { canShareUrl: no }, addSuccessor(["http://2:2380"]), "not-capable"],
   ["an update", THREE, {}, update, "simple"],
   ["a learner's removal", ["healthy", "down", "learner"], {}, remove(3n), "simple"],
-  ["a voter's removal", THREE, { canUseJoint: async (must) => !must }, remove(2n), "joint"],
-  ["a voter's removal beside etcd", THREE, { canUseJoint: no }, remove(2n), "simple"],
+  ["a voter's removal", THREE, { allAreKvorum: async (must) => !must }, remove(2n), "joint"],
+  ["a voter's removal beside etcd", THREE, { allAreKvorum: no }, remove(2n), "simple"],
   ["an unchecked removal", ["healthy", "healthy", "down"], { strictReconfigCheck: false }, remove(2n), "joint"],
   ["a promotion", ["healthy", "learner"], {}, promote(2n), "joint"],
   ["a promotion on a follower", ["healthy", "learner"], { leader: 3n }, promote(2n), "not-leader"],
   ["a promotion before a voter starts", ["healthy", "unstarted", "learner"], {}, promote(3n), "not-enough-started"],
   ["the same unchecked", ["healthy", "unstarted", "learner"], { strictReconfigCheck: false }, promote(3n), "joint"],
-  ["a swap", [...THREE, "successor"], { canUseJoint: no }, swap(4n, 2n), "joint"],
+  ["a swap", [...THREE, "successor"], { allAreKvorum: no }, swap(4n, 2n), "joint"],
   ["a swap beside etcd", [...THREE, "successor"], { canSwap: no }, swap(4n, 1n), "not-capable"],
   ["a swap of the leader", [...THREE, "learner"], {}, swap(4n, 1n), "leader-changed"],
   ["a swap of the sole voter", ["healthy", "learner"], {}, swap(2n, 1n), "joint"],
@@ -281,7 +291,7 @@ describe("a requested change", () => {
 
   test("is checked again after the members have been polled", async () => {
     const kinds = [...THREE];
-    const { request, proposed, outcomes } = setUp(kinds, { canUseJoint: async () => (kinds[2] = "down") });
+    const { request, proposed, outcomes } = setUp(kinds, { allAreKvorum: async () => (kinds[2] = "down") });
     await request(remove(2n));
     expect([proposed, outcomes]).toEqual([[], ["unhealthy"]]);
   });
@@ -334,7 +344,7 @@ describe("a requested change", () => {
 
   test.each([
     ["its timeout", update, ({ clock }) => clock.advance(1000), ["timeout"]],
-    ["a stop", update, ({ changes }) => changes.fail(), ["stopped"]],
+    ["a stop", update, ({ changes }) => changes.queue.fail(), ["stopped"]],
     ["a report of the removal of this member", remove(1n), ({ changes }) => changes.onSelfRemoved(), ["done"]],
     ["no such report if it removes another", remove(2n), ({ changes }) => changes.onSelfRemoved(), []],
   ])("that is never applied ends with %s", async (_, call, interrupt, expected) => {

@@ -34,7 +34,7 @@ function setUp(members, peers = {}, { hashes = [HASH], apply = () => undefined }
   const standby = new StandbyChanges({
     selfId: 1n,
     calls,
-    changes: { run },
+    confChanges: { run },
     clock: new ManualClock(),
     replica: { machine: { membership, mvcc: { cachedHashes: () => hashes } } },
     electionTimeoutMs: 1000,

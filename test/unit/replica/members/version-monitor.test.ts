@@ -6,6 +6,7 @@ import { memberJson } from "../../../../server/cluster/member-json.ts";
 import { entriesAfter } from "../../../../server/consensus/raft-storage.ts";
 import { FakeConfirmation, TestLeadership } from "../../../support/members/test-leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
+import { PeerVersions } from "../../../../server/replica/members/peer-versions.ts";
 import { VersionMonitor } from "../../../../server/replica/members/version-monitor.ts";
 import type { PeerCalls, PeerVersion } from "../../../../server/ports/network.ts";
 import { InternalRaftRequestSchema } from "../../../../server/proto/gen/raft_internal_pb.js";
@@ -41,9 +42,9 @@ function monitorWith(
     };
     machine.applyConfChange({ index: position + 1, term: 1 }, change);
   });
-  const peerVersions = [...versions];
+  const responses = [...versions];
   const version = ([url = ""]: readonly string[]) => {
-    const found = peerVersions[Number(/\d+/.exec(url)?.[0]) - 2];
+    const found = responses[Number(/\d+/.exec(url)?.[0]) - 2];
     return found ? Promise.resolve(found) : unreachable();
   };
   const calls = { version } as unknown as PeerCalls;
@@ -60,8 +61,21 @@ function monitorWith(
   const read = async (after: number, maxBytes: number) => entriesAfter(log, after, maxBytes);
   const logger = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const options = { selfId: 1n, replica, leadership, log: { read }, calls, clock, logger, propose };
-  const monitor = new VersionMonitor(options);
-  return { monitor, machine, leadership, log, clock, proposed, downgradeUpdates, peerVersions, calls, logger };
+  const peerVersions = new PeerVersions(options);
+  const monitor = new VersionMonitor({ ...options, peerVersions });
+  return {
+    monitor,
+    peerVersions,
+    machine,
+    leadership,
+    log,
+    clock,
+    proposed,
+    downgradeUpdates,
+    responses,
+    calls,
+    logger,
+  };
 }
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
@@ -169,15 +183,15 @@ describe("joint consensus", () => {
     ["is not used if a member runs etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
     ["is not used if a member has never responded", [peerVersion("3.6.1", "0.1.0"), undefined], false],
   ])("joint consensus %s", async (_, versions, expected) => {
-    expect(await monitorWith(versions).monitor.allAreKvorum()).toBe(expected);
+    expect(await monitorWith(versions).peerVersions.allAreKvorum()).toBe(expected);
   });
 
   test("joint consensus is used if a member that is known to run Kvorum has since gone down", async () => {
-    const { monitor, peerVersions } = monitorWith([peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")]);
-    await monitor.allAreKvorum();
-    peerVersions[1] = undefined;
-    expect(await monitor.allAreKvorum()).toBe(true);
-    expect(await monitor.allAreKvorum(true), "but not for a new voter").toBe(false);
+    const { peerVersions, responses } = monitorWith([peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1", "0.1.0")]);
+    await peerVersions.allAreKvorum();
+    responses[1] = undefined;
+    expect(await peerVersions.allAreKvorum()).toBe(true);
+    expect(await peerVersions.allAreKvorum(true), "but not for a new voter").toBe(false);
   });
 
   test.each([
@@ -185,12 +199,12 @@ describe("joint consensus", () => {
     ["is refused if they may be a minority", [undefined, undefined], false],
     ["is refused if a member runs etcd", [peerVersion("3.6.1", "0.1.0"), peerVersion("3.6.1")], false],
   ])("a swap %s", async (_, versions, expected) => {
-    expect(await monitorWith(versions).monitor.canSwap(4n, 3n)).toBe(expected);
+    expect(await monitorWith(versions).peerVersions.canSwap(4n, 3n)).toBe(expected);
   });
 
   test("joint consensus is used even if a member has not started yet", async () => {
-    const { monitor } = monitorWith([peerVersion("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
-    expect(await monitor.allAreKvorum()).toBe(true);
+    const { peerVersions } = monitorWith([peerVersion("3.6.1", "0.1.0"), undefined], ["m1", "m2", ""]);
+    expect(await peerVersions.allAreKvorum()).toBe(true);
   });
 });
 
@@ -204,9 +218,9 @@ test.each([
   ["that etcd is needed, because a voter is silent", [ETCD, undefined], "m3", false],
   ["that etcd is needed, because the third member is a learner", [ETCD, KVORUM], "learner", false],
 ])("a successor may share a voter's URL only if no etcd must apply that: %s", async (_, versions, third, expected) => {
-  const { monitor } = monitorWith(versions, ["m1", "m2", third]);
-  await monitor.allAreKvorum();
-  expect(await monitor.canShareUrl(2n)).toBe(expected);
+  const { peerVersions } = monitorWith(versions, ["m1", "m2", third]);
+  await peerVersions.allAreKvorum();
+  expect(await peerVersions.canShareUrl(2n)).toBe(expected);
 });
 
 test.each([
@@ -214,8 +228,8 @@ test.each([
   ["only the old set has one", [KVORUM, undefined, undefined], 2n, false],
   ["only the new set has one", [undefined, undefined, KVORUM], 2n, false],
 ])("a swap beside a silent member needs known Kvorum members: %s", async (_, versions, replaced, expected) => {
-  const { monitor } = monitorWith(versions, ["m1", "m2", "m3", "learner"]);
-  expect(await monitor.canSwap(4n, replaced)).toBe(expected);
+  const { peerVersions } = monitorWith(versions, ["m1", "m2", "m3", "learner"]);
+  expect(await peerVersions.canSwap(4n, replaced)).toBe(expected);
 });
 
 test("a follower polls its peers at a leader change and every four seconds, one poll at a time, until it stops", async () => {
