@@ -30,6 +30,11 @@ export class RandomOperations {
   #nextLease = 1000n;
   #revision = 1;
   #compacted = 0;
+  /**
+   * Whether the current transaction deletes all keys from some key on. etcd's check for overlaps misses such a range, so
+   * it panics if a later put keeps the value of a deleted key.
+   */
+  #hasOpenDelete = false;
 
   constructor(seed: number) {
     this.#random = seededRandom(seed);
@@ -49,6 +54,7 @@ export class RandomOperations {
   }
 
   next(): RecordedCall {
+    this.#hasOpenDelete = false;
     const roll = this.#random.below(1000);
     if (roll < 400) return this.#put();
     if (roll < 500) return this.#delete();
@@ -120,7 +126,7 @@ export class RandomOperations {
       value: flags === 1 ? new Uint8Array() : this.#value(),
       lease: this.#chance(5) ? this.#lease() : 0n,
       prevKv: this.#chance(3),
-      ignoreValue: flags === 1,
+      ignoreValue: flags === 1 && !this.#hasOpenDelete,
       ignoreLease: false,
     };
   }
@@ -155,8 +161,10 @@ export class RandomOperations {
     const roll = this.#random.below(depth < MAX_TXN_DEPTH ? 10 : 8);
     if (roll < 4) return { request: { case: "requestPut", value: this.#putRequest() } };
     if (roll < 6) return { request: { case: "requestRange", value: { ...this.#rangeRequest(), revision: 0n } } };
-    if (roll < 8) return { request: { case: "requestDeleteRange", value: { ...this.#keyRange(), prevKv: true } } };
-    return { request: { case: "requestTxn", value: this.#txnRequest(depth + 1) } };
+    if (roll >= 8) return { request: { case: "requestTxn", value: this.#txnRequest(depth + 1) } };
+    const keyRange = this.#keyRange();
+    this.#hasOpenDelete ||= keyRange.rangeEnd[0] === 0;
+    return { request: { case: "requestDeleteRange", value: { ...keyRange, prevKv: true } } };
   }
 
   #compare(): Compare {
