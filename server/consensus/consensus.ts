@@ -45,16 +45,20 @@ import { SnapshotDispatcher } from "./snapshot-dispatcher.ts";
 import { SnapshotRepair } from "./snapshot-repair.ts";
 import { ImpairmentDetector } from "./impairment-detector.ts";
 
-export interface ConsensusOptions extends LogStart {
+/** The components that a log needs in addition to its `LogStart`. */
+export interface LogComponents {
   readonly wal: Wal;
   readonly retentionSpace: RetentionSpace;
+  readonly stats: LogStats;
+  readonly client: LogClient;
+  readonly leadership: Leadership;
+}
+
+export interface ConsensusOptions extends LogStart, LogComponents {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
-  readonly stats: LogStats;
   readonly connect: (handlers: PeerHandlers, peers: readonly PeerAddress[]) => Network;
-  readonly client: LogClient;
-  readonly leadership: Leadership;
   /** Called on a disk failure or a bug. The process must exit. */
   readonly onFailure: (error: unknown) => void;
 }
@@ -121,13 +125,13 @@ export class Consensus implements Log {
       retention: this.#retention,
       onMarkerWritten: (durationMs) => options.stats.markerSeconds.observe(durationMs / 1000),
     });
-    this.#removalReports = this.#makeRemovalReports();
     this.#electionHold = new ElectionHold({
       clock,
       logger,
       pastRemoval: options.pastRemoval,
       hasHadLeader: this.#hasHadLeader,
     });
+    this.#removalReports = this.#makeRemovalReports();
     this.#olderCopyGuard = new OlderCopyGuard({
       ...options,
       raft: this.#raft,
@@ -141,7 +145,7 @@ export class Consensus implements Log {
     this.#repair = this.#makeRepair();
     this.#network = this.#connect();
     const parts = { raft: this.#raft, retention, network: this.#network, onStepped: this.#onStepped };
-    this.#snapshots = new SnapshotDispatcher({ ...parts, client: options.client });
+    this.#snapshots = new SnapshotDispatcher({ ...parts, client: options.client.snapshots });
     this.#loop = this.#makeLoop();
     this.#followLeadership();
     this.#ticker = clock.every(options.tickMs, this.#tick);
@@ -376,13 +380,8 @@ export class Consensus implements Log {
       electionTimeoutMs: tickMs * electionTicks,
       hasHadLeader: this.#hasHadLeader,
       refuted: refutedReporters,
-      onRemoved: (reporters) => {
-        this.#electionHold.holdUntilExit();
-        client.onRemoved(reporters);
-      },
-      onDisputed: (dispute) => {
-        client.onRemovalDisputed(dispute);
-      },
+      electionHold: this.#electionHold,
+      listener: client.removal,
     });
   }
 
@@ -406,13 +405,10 @@ export class Consensus implements Log {
       repair: this.#repair,
       incompatiblePeers: new IncompatiblePeers({
         logger,
-        client,
+        listener: client.removal,
         raft: this.#raft,
         mayBeSuperseded: this.#options.isFirstStart || this.#options.pastRemoval !== undefined,
-        onSuperseded: (reporters) => {
-          this.#electionHold.holdUntilExit();
-          client.onSuperseded(reporters);
-        },
+        electionHold: this.#electionHold,
       }),
       electionTimeoutMs: this.#options.tickMs * this.#options.electionTicks,
       requestTimeoutMs: this.#options.requestTimeoutMs,

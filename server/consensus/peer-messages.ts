@@ -220,23 +220,24 @@ async function receiveSnapshot(
   body: AsyncIterable<Uint8Array>,
   onProgress?: () => void,
 ): Promise<void> {
-  const { client, raft, standbyGuard, repair } = options;
+  const { raft, standbyGuard, repair } = options;
+  const { snapshots } = options.client;
   const { snapshot } = message;
   if (!snapshot) throw new Error("the snapshot message has no metadata");
   const { metadata } = snapshot;
   const terms = message.context && parseTermHistory(new TextDecoder().decode(message.context));
   if (standbyGuard.refusesSnapshot(terms)) throw new Error("this member holds entries that the snapshot lacks");
-  const store = await client.receiveSnapshot({ ...metadata, terms }, body, onProgress);
+  const store = await snapshots.receiveSnapshot({ ...metadata, terms }, body, onProgress);
   await waitForLeader(options, message);
   const previousCommit = raft.basicStatus().commit;
   // Another leader may have extended the log during the transfer.
-  if (standbyGuard.refusesSnapshot(terms)) return client.dropSnapshot(store);
+  if (standbyGuard.refusesSnapshot(terms)) return snapshots.dropSnapshot(store);
   step(options, message);
   // Raft ignores a snapshot that is no newer than its log, or that comes from a former leader.
   const isAccepted = previousCommit < metadata.index && raft.basicStatus().commit === metadata.index;
   const isRepair = repair.accepts(snapshot);
-  if (!isAccepted && !isRepair) return client.dropSnapshot(store);
-  client.keepSnapshot(metadata.index, store);
+  if (!isAccepted && !isRepair) return snapshots.dropSnapshot(store);
+  snapshots.keepSnapshot(metadata.index, store);
   if (isRepair) repair.install(snapshot);
 }
 

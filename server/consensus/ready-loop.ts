@@ -26,7 +26,7 @@ export interface ReadyLoopOptions {
   readonly log: MemoryStorage;
   readonly wal: Wal;
   readonly network: Network;
-  readonly client: Pick<LogClient, "proposals" | "onCommitted" | "onReadState" | "installSnapshot">;
+  readonly client: Pick<LogClient, "proposals" | "onCommitted" | "onReadState" | "snapshots">;
   readonly heartbeats?: HeartbeatMonitor | undefined;
   readonly diskStallDetector?: DiskStallDetector | undefined;
   /** Checks whether this member's own proposals must wait, because they would probably be lost. */
@@ -116,7 +116,9 @@ export class ReadyLoop {
     this.runNow();
     if (this.#isStopped) return;
     this.#installingWithinLog = this.#syncWal()
-      .then(() => client.installSnapshot(snapshot, () => raft.skipToConfiguration(snapshot.metadata.confState)))
+      .then(() =>
+        client.snapshots.installSnapshot(snapshot, () => raft.skipToConfiguration(snapshot.metadata.confState)),
+      )
       .catch(onFailure);
     await this.#installingWithinLog;
   }
@@ -244,7 +246,7 @@ export class ReadyLoop {
     const previousAppend = this.#installing ?? this.#lastAppend;
     const installing = previousAppend
       .then(() => this.#installingWithinLog)
-      .then(() => this.#options.client.installSnapshot(snapshot))
+      .then(() => this.#options.client.snapshots.installSnapshot(snapshot))
       .then(() => this.#write(message))
       .then(() => {
         if (this.#installing === installing) this.#installing = undefined;

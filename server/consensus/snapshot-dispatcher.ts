@@ -1,6 +1,6 @@
 import type { NodeId } from "../base/ids.ts";
 import { formatTermHistory } from "../base/term-history.ts";
-import type { LogClient } from "../ports/log.ts";
+import type { SnapshotClient } from "../ports/log.ts";
 import type { Network } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
 import type { RawNode } from "../raft/raw-node.ts";
@@ -10,7 +10,7 @@ export interface SnapshotDispatcherOptions {
   readonly raft: Pick<RawNode, "status" | "reportSnapshot">;
   readonly retention: Pick<LogRetention, "hold" | "logBeginsAfter">;
   readonly network: Pick<Network, "sendSnapshot">;
-  readonly client: Pick<LogClient, "offerSnapshot">;
+  readonly client: Pick<SnapshotClient, "offerSnapshot">;
   /** Called after Raft has received input. */
   readonly onStepped: () => void;
 }

@@ -67,7 +67,7 @@ export async function openMemberProcess(
 export async function prepareNode({ config, metrics, policy, onFatal }: MemberProcess, node: Node): Promise<void> {
   registerNodeMetrics(node, metrics, nodeIdentity(config));
   await policy?.start(node, metrics, onFatal);
-  if (config.featureGates.InitialCorruptCheck) await node.checkCorruption();
+  if (config.featureGates.InitialCorruptCheck) await node.corruptionCheck.runInitialCheck();
 }
 
 /** Starts serving the node's methods over gRPC and JSON. */

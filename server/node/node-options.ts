@@ -1,21 +1,14 @@
 import type { Compatibility } from "../base/compatibility.ts";
 import type { ClusterId } from "../base/ids.ts";
-import type { Random } from "../base/prng.ts";
-import type { Leadership } from "../consensus/leadership.ts";
-import type { LogStats } from "../consensus/log-stats.ts";
+import type { LogComponents } from "../consensus/consensus.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { Disk, DiskLock } from "../ports/disk.ts";
-import type { Log, LogClient, LogStart } from "../ports/log.ts";
+import type { Log, LogSettings, LogStart } from "../ports/log.ts";
 import type { FlushLimits } from "../replica/store/flush-limits.ts";
-import type { Logger } from "../ports/logger.ts";
 import type { PeerCalls } from "../ports/network.ts";
 import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
-import type { FindEarlyPeers, InitialCluster, MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
-import type { DataFolder } from "../data-dir/data-folder.ts";
+import type { MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
 import type { NodeStats } from "../replica/node-stats.ts";
-import type { SameUrls } from "../data-dir/bootstrap/same-urls.ts";
-import type { OpenStore, Recovered } from "../data-dir/recovered.ts";
-import type { RetentionSpace } from "../consensus/log-retention.ts";
+import type { RecoverOptions } from "../data-dir/recovered.ts";
 import type { KnownDamage } from "../ports/known-damage.ts";
 import type { VersionMonitorOptions } from "../replica/members/version-monitor.ts";
 
@@ -30,14 +23,12 @@ export function requestTimeoutMs({ tickMs, electionTicks }: Pick<NodeConfig, "ti
   return REQUEST_TIMEOUT_MS + 2 * tickMs * electionTicks;
 }
 
+type ClusterSetting = "cluster" | "clusterState" | "forcesNewCluster";
+
 /** A member's configuration. The names follow etcd's flags. */
-export interface NodeConfig {
+export interface NodeConfig extends LogSettings, Pick<RecoverOptions, ClusterSetting> {
   readonly name: string;
   readonly advertiseClientUrls: readonly string[];
-  readonly cluster: InitialCluster;
-  readonly clusterState: "new" | "existing";
-  /** Whether to create a one-member cluster from the contents of the data directory. */
-  readonly forcesNewCluster?: boolean | undefined;
   /** The member defragments at startup if that frees at least this many bytes. Undefined disables this. */
   readonly bootstrapDefragBytes?: number | undefined;
   readonly compatibility: Compatibility;
@@ -50,19 +41,6 @@ export interface NodeConfig {
    * overloaded.
    */
   readonly prefersRevocations: boolean;
-  /** Whether the feature gate FastElection is enabled. */
-  readonly hasFastElection: boolean;
-  /** Whether the feature gate ApplyBeforeSync is enabled. */
-  readonly appliesBeforeSync: boolean;
-  /** Whether the feature gate EarlyCommit is enabled. */
-  readonly hasEarlyCommit: boolean;
-  /** Whether the feature gate ClientRedirect is enabled. */
-  readonly redirectsClients: boolean;
-  readonly tickMs: number;
-  readonly electionTicks: number;
-  readonly preVote: boolean;
-  /** The time after this member starts within which every running peer is expected to dial it. */
-  readonly peerDialWindowMs: number;
   readonly snapshotCount: number;
   readonly snapshotCatchUpEntries: number;
   /**
@@ -101,20 +79,11 @@ export interface NodeConfig {
 }
 
 /** A member's dependencies on its environment, which is real or simulated. */
-export interface NodeDependencies {
-  readonly disk: Disk;
-  readonly folder: DataFolder;
-  /** The size at which the WAL starts a new segment. Defaults to etcd's. */
-  readonly walSegmentBytes?: number | undefined;
-  readonly lock: (folder: string) => Promise<DiskLock>;
-  readonly openStore: OpenStore;
+export interface NodeDependencies extends Omit<RecoverOptions, ClusterSetting | "machine" | "calls" | "onLoaded"> {
   /** Returns the free space on a folder's file system. */
   readonly freeBytes: (folder: string) => Promise<number>;
-  readonly clock: Clock;
   /** A separate clock for work that is done on behalf of clients. Defaults to `clock`. */
   readonly clientClock?: Clock | undefined;
-  readonly random: Random;
-  readonly logger: Logger;
   /** The member's counters. If they are omitted, the member creates its own. */
   readonly stats?: NodeStats | undefined;
   /**
@@ -122,10 +91,6 @@ export interface NodeDependencies {
    * yet.
    */
   readonly createPeerCalls: (clusterId: ClusterId | undefined) => PeerCalls;
-  /** Compares the peer URLs of a joining member. Defaults to an exact string comparison. */
-  readonly sameUrls?: SameUrls | undefined;
-  /** Waits for running members to dial this member, and resolves with their peer URLs. */
-  readonly findEarlyPeers?: FindEarlyPeers | undefined;
   /**
    * Awaited once the member's log is on disk, and before the member sends or receives any message. Use it to persist
    * anything that must be durable before peers learn of this member. If it rejects, the start fails and no peer has
@@ -146,13 +111,4 @@ export interface NodeDependencies {
    * peers' reports, `advice` describes what an administrator can do.
    */
   readonly onRemoved: (advice: string | undefined) => void;
-}
-
-/** The components that a log needs in addition to its `LogStart`. */
-export interface LogComponents {
-  readonly wal: Recovered["wal"];
-  readonly retentionSpace: RetentionSpace;
-  readonly stats: LogStats;
-  readonly client: LogClient;
-  readonly leadership: Leadership;
 }

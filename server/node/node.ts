@@ -1,42 +1,59 @@
 import { NO_NODE, type ClusterId, type Index, type NodeId, type Revision, type Term } from "../base/ids.ts";
-import type { Caller } from "../auth/caller.ts";
 import { operationOf } from "../apply/operation.ts";
-import type { Outcome } from "../apply/outcome.ts";
+import type { ConfOutcome, Outcome } from "../apply/outcome.ts";
 import { quotaCost } from "../apply/quota.ts";
-import type { StateMachine } from "../apply/state-machine.ts";
-import type { HashKvResult } from "../mvcc/hash.ts";
+import type { StateMachine, StateMachineOptions } from "../apply/state-machine.ts";
+import type { Replica } from "../data-dir/replica.ts";
+import { readStoreIdentity } from "../data-dir/safeguards/identity-marker.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import type { WatchTarget } from "../mvcc/watch-target.ts";
 import type { Clock } from "../ports/clock.ts";
-import type { KnownDamage } from "../ports/known-damage.ts";
-import type { Divergence, Log } from "../ports/log.ts";
+import type { Divergence, Log, LogClient } from "../ports/log.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
-import type { AppliedIndex } from "../replica/applied-index.ts";
-import type { AuthChanges } from "../replica/auth-changes.ts";
-import type { Compactor } from "../replica/store/compactor.ts";
-import type { Defragmenter } from "../replica/store/defragmenter.ts";
-import type { Hashing } from "../replica/integrity/hashing.ts";
-import type { Impairment } from "../replica/impairment.ts";
-import type { Leadership } from "../consensus/leadership.ts";
-import type { LeaseExpiry } from "../replica/lease-expiry.ts";
-import type { LeaseRequests } from "../replica/lease-requests.ts";
 import type { Logins } from "../replica/logins.ts";
-import type { MemberService } from "../replica/members/member-service.ts";
-import type { NodeConfig } from "./node-options.ts";
 import type { NodeStats } from "../replica/node-stats.ts";
-import type { RequestContext } from "../replica/proposals.ts";
-import type { SpaceAlarm } from "../replica/space-alarm.ts";
-import type { Command } from "../replica/command.ts";
-import type { ReadBarrier } from "../consensus/read-barrier.ts";
-import type { Replica } from "../data-dir/replica.ts";
-import type { SnapshotReader } from "../replica/snapshots/snapshot-slots.ts";
-import type { SnapshotSource, TakenSnapshot } from "../replica/snapshots/snapshot-source.ts";
-import type { StoreFlusher } from "../replica/store/store-flusher.ts";
-import type { HeldReads, StoreReader } from "../replica/store/store-reader.ts";
+import type { HeldReads } from "../replica/store/store-reader.ts";
 import type { WatchSink } from "../replica/store/watch-sink.ts";
-import type { WatchHandle, Watchers } from "../replica/store/watchers.ts";
+import type { WatchHandle } from "../replica/store/watchers.ts";
+import type { Caller } from "../auth/caller.ts";
+import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
+import { ApplyQueue } from "../replica/apply-queue.ts";
+import { operationName } from "../replica/operation-durations.ts";
+import { AutoCompactor } from "../replica/store/auto-compactor.ts";
+import { CorruptionCheck } from "../replica/integrity/corruption-check.ts";
+import { ApplyFailureCheck } from "../replica/integrity/apply-failure-check.ts";
+import { ApplyEffects } from "../replica/apply-effects.ts";
+import { LeaderTransfer } from "../replica/members/leader-transfer.ts";
+import { Impairment } from "../replica/impairment.ts";
+import type { Leadership } from "../consensus/leadership.ts";
+import { LeaseExpiry } from "../replica/lease-expiry.ts";
+import { LeaseRequests } from "../replica/lease-requests.ts";
+import { mayCommitEarly } from "../replica/may-commit-early.ts";
+import { ConfChangeQueue } from "../replica/members/conf-change-queue.ts";
+import { PeerVersions } from "../replica/members/peer-versions.ts";
+import { MemberChanges } from "../replica/members/member-changes.ts";
+import { MemberPublisher } from "../replica/members/member-publisher.ts";
+import { MemberService } from "../replica/members/member-service.ts";
+import { logConfChange, logLeader } from "./raft-log-lines.ts";
+import { logStart } from "./log-start.ts";
+import type { NodeConfig, NodeDependencies } from "./node-options.ts";
+import { createPeerRequestHandlers } from "../replica/peer-request-handlers.ts";
+import type { RequestContext } from "../replica/proposals.ts";
+import { encodeCommand, type Command } from "../replica/command.ts";
+import type { Recovered } from "../data-dir/recovered.ts";
+import { confStateAfter } from "../raft/change-members.ts";
+import { makeRequestComponents, type RequestComponents } from "./request-components.ts";
+import { SnapshotTransfer } from "../replica/snapshots/snapshot-transfer.ts";
+import { SpaceAlarm } from "../replica/space-alarm.ts";
+import { makeStateComponents, type StateComponents } from "./state-components.ts";
+import { removalHandler } from "./removal-handler.ts";
+import { standbyClient } from "./standby-client.ts";
+import { VersionMonitor } from "../replica/members/version-monitor.ts";
+
+/** How long a removed member waits before it exits, so that the responses to its pending requests can be sent. */
+const REMOVAL_EXIT_DELAY_MS = 100;
 
 /** A summary of this member's Raft state. */
 export interface RaftStatus {
@@ -46,134 +63,132 @@ export interface RaftStatus {
   readonly appliedIndex: Index;
 }
 
-/** The components behind a `Node`. `NodeRuntime` creates and connects them. */
-export interface NodeComponents {
+/** A running member. It creates and connects the components, and is the only path from an RPC to the replicated state. */
+export class Node {
   readonly selfId: NodeId;
   readonly clusterId: ClusterId;
   readonly config: NodeConfig;
-  readonly replica: Replica;
+  /** The clock for work that is done on behalf of clients. */
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly applied: AppliedIndex;
-  readonly leadership: Leadership;
+  /** The state together with its store. */
+  readonly replica: Replica;
+  readonly state: StateComponents;
   readonly impairment: Impairment;
-  readonly readBarrier: ReadBarrier;
-  readonly reader: StoreReader;
-  readonly flusher: StoreFlusher;
-  readonly watchers: Watchers;
   readonly leases: LeaseRequests;
   readonly leaseExpiry: LeaseExpiry;
-  readonly logins: Logins;
-  readonly authChanges: AuthChanges;
   readonly members: MemberService;
-  readonly compactor: Compactor;
-  readonly hashing: Hashing;
-  readonly snapshots: SnapshotSource;
-  readonly defragmenter: Defragmenter;
-  readonly stats: NodeStats;
-  readonly knownDamage: KnownDamage;
-  readonly openReads: () => number;
-  readonly raftStatus: () => RaftStatus;
-  readonly lastEntry: () => Log["lastEntry"];
-  readonly divergence: Divergence;
-  readonly propose: (command: Command, caller?: Caller, context?: RequestContext) => Promise<Outcome>;
-  readonly spaceAlarm: SpaceAlarm;
-  readonly transferLeader: (target: NodeId) => Promise<void>;
-  /** Resolves once this member's name and client URLs have been published through Raft. */
-  readonly published: Promise<void>;
-  readonly checkCorruption: () => Promise<void>;
-  readonly transferAway: () => Promise<boolean>;
-  readonly isStopping: () => boolean;
-  readonly leaveRaft: () => void;
-  readonly stop: () => Promise<void>;
-}
-
-/** The facade through which the API services use a member. It is the only path from an RPC to the replicated state. */
-export class Node {
-  readonly #components: NodeComponents;
+  readonly corruptionCheck: CorruptionCheck;
+  readonly #dependencies: NodeDependencies;
+  readonly #recovered: Recovered;
+  readonly #requests: RequestComponents;
+  readonly #failureCheck: ApplyFailureCheck;
+  readonly #applyQueue: ApplyQueue;
+  readonly #log: Log;
+  readonly #spaceAlarm: SpaceAlarm;
+  readonly #effects: ApplyEffects;
+  readonly #versionMonitor: VersionMonitor;
+  readonly #confChanges: ConfChangeQueue;
+  readonly #memberChanges: MemberChanges;
+  readonly #leaderTransfer: LeaderTransfer;
+  readonly #autoCompactor: AutoCompactor | undefined;
+  readonly #publisher: MemberPublisher;
+  #isStopping = false;
   #isHalted = false;
 
-  constructor(components: NodeComponents) {
-    this.#components = components;
-  }
+  constructor(config: NodeConfig, dependencies: NodeDependencies, recovered: Recovered, machine: StateMachineOptions) {
+    const { selfId, clusterId, replica } = recovered;
+    const { clock, logger, disk, onVersion, onFatal: onFailure } = dependencies;
+    this.selfId = selfId;
+    this.clusterId = clusterId;
+    this.config = config;
+    this.clock = dependencies.clientClock ?? clock;
+    this.logger = logger;
+    this.replica = replica;
+    this.#dependencies = dependencies;
+    this.#recovered = recovered;
 
-  get selfId(): NodeId {
-    return this.#components.selfId;
-  }
+    // The log calls these components, so they are created before it.
+    const calls = dependencies.createPeerCalls(clusterId);
+    const log = (): Log => this.#log;
+    this.state = makeStateComponents(config, dependencies, recovered, machine, { log, calls });
+    this.impairment = new Impairment(clock, logger);
+    this.#requests = makeRequestComponents({ config, dependencies, recovered, state: this.state, log });
+    this.#followLeadership();
+    const propose = this.propose.bind(this);
+    const base = { ...this.state, ...this.#requests, selfId, replica, clock, logger, calls, propose, onFailure };
+    const bornAt = async (): Promise<number> => (await readStoreIdentity(disk, replica.storeFolder))?.bornAt ?? 0;
+    this.#failureCheck = new ApplyFailureCheck({ ...base, bornAt });
+    this.#applyQueue = this.#makeApplyQueue();
+    this.#log = this.#openLog();
 
-  get clusterId(): ClusterId {
-    return this.#components.clusterId;
-  }
-
-  get config(): NodeConfig {
-    return this.#components.config;
-  }
-
-  get clock(): Clock {
-    return this.#components.clock;
-  }
-
-  get logger(): Logger {
-    return this.#components.logger;
+    // Each of the other components takes the fields that its options name.
+    const shared = { ...base, log: this.#log, impairment: this.impairment, peerVersions: new PeerVersions(base) };
+    const configured = { ...config, ...shared };
+    this.#spaceAlarm = new SpaceAlarm(shared);
+    this.#effects = this.#makeEffects();
+    this.#versionMonitor = new VersionMonitor({ ...configured, onVersion });
+    const leaseOptions = {
+      ...shared,
+      hasFastKeepAlive: config.hasFastKeepAlive,
+      hasCheckpoints: config.hasLeaseCheckpoints,
+      commitIndex: () => this.#log.status.commit,
+      possibleCommitIndex: () => this.#log.status.possibleCommit,
+    };
+    this.leases = new LeaseRequests(leaseOptions);
+    this.leaseExpiry = new LeaseExpiry(leaseOptions);
+    this.corruptionCheck = new CorruptionCheck(configured);
+    this.#leaderTransfer = new LeaderTransfer({ ...shared, members: () => this.machine.membership.members });
+    this.#confChanges = new ConfChangeQueue(shared);
+    const changing = { ...configured, confChanges: this.#confChanges, leaderTransfer: this.#leaderTransfer };
+    this.#memberChanges = new MemberChanges(changing);
+    this.members = new MemberService({ ...changing, changes: this.#memberChanges });
+    this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
+    this.state.compactor.start();
+    this.#publisher = new MemberPublisher({
+      ...configured,
+      clusterId,
+      clientUrls: config.advertiseClientUrls,
+      attributes: () => this.machine.membership.member(selfId),
+    });
   }
 
   /** The replicated state as applied on this member. Do not keep the object: installing a snapshot replaces it. */
   get machine(): StateMachine {
-    return this.#components.replica.machine;
-  }
-
-  /** The state together with its store, for the verification of the stored data. */
-  get replica(): Replica {
-    return this.#components.replica;
+    return this.replica.machine;
   }
 
   get leadership(): Leadership {
-    return this.#components.leadership;
-  }
-
-  get impairment(): Impairment {
-    return this.#components.impairment;
-  }
-
-  /** Whether a stored record may be unreadable. */
-  get isDamaged(): boolean {
-    return this.#components.knownDamage.lastDamagedRevision > 0;
-  }
-
-  get leases(): LeaseRequests {
-    return this.#components.leases;
-  }
-
-  get leaseExpiry(): LeaseExpiry {
-    return this.#components.leaseExpiry;
+    return this.#requests.leadership;
   }
 
   /** The users who are logged in with etcd's simple tokens. */
   get logins(): Logins {
-    return this.#components.logins;
+    return this.#requests.logins;
   }
 
-  /** Calls `listener` whenever permissions may have changed. Returns the function that stops that. */
-  onAuthChange(listener: () => void): () => void {
-    return this.#components.authChanges.subscribe(listener);
+  /** This member's counters since the process started. */
+  get stats(): NodeStats {
+    return this.state.stats;
   }
 
-  get members(): MemberService {
-    return this.#components.members;
+  /** Whether a stored record may be unreadable. */
+  get isDamaged(): boolean {
+    return this.state.knownDamage.lastDamagedRevision > 0;
   }
 
   get raftStatus(): RaftStatus {
-    const status = this.#components.raftStatus();
-    return this.#isHalted ? { ...status, leader: NO_NODE } : status;
+    const { leader, term, commit: commitIndex } = this.#log.status;
+    return { leader: this.#isHalted ? NO_NODE : leader, term, commitIndex, appliedIndex: this.state.applied.value };
   }
 
   get lastEntry(): Log["lastEntry"] {
-    return this.#components.lastEntry();
+    return this.#log.lastEntry;
   }
 
   /** Whether this member of a standby holds entries that its primary has lost. */
   get divergence(): Pick<Divergence, "isFound"> {
-    return this.#components.divergence;
+    return this.#recovered.divergence;
   }
 
   /**
@@ -190,7 +205,11 @@ export class Node {
    * If the request is canceled before Raft accepts the proposal, it is dropped.
    */
   propose(command: Command, caller?: Caller, context?: RequestContext): Promise<Outcome> {
-    return this.#components.propose(command, caller, context);
+    return this.#requests.proposals.propose(
+      (id) => encodeCommand(command, id, caller),
+      context,
+      operationName(command),
+    );
   }
 
   /**
@@ -200,12 +219,12 @@ export class Node {
    */
   checkQuota(request: InternalRaftRequest): Promise<void> | undefined {
     const costBytes = quotaCost(operationOf(request));
-    return this.machine.quota.fits(costBytes) ? undefined : this.#components.spaceAlarm.admit(costBytes);
+    return this.machine.quota.fits(costBytes) ? undefined : this.#spaceAlarm.admit(costBytes);
   }
 
   /** Resolves once this member has applied every write committed before the call, so that a read is linearizable. */
   linearizable(context?: Pick<RequestContext, "redirection">): Promise<void> {
-    return this.#components.readBarrier.wait(context?.redirection);
+    return this.#requests.readBarrier.wait(context?.redirection);
   }
 
   /**
@@ -213,7 +232,7 @@ export class Node {
    * read is abandoned if the request is canceled.
    */
   read<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
-    return this.#components.reader.run(work, context);
+    return this.state.reader.run(work, context);
   }
 
   /**
@@ -221,61 +240,21 @@ export class Node {
    * otherwise.
    */
   reserveMemory(context: RequestContext, bytes: number): Promise<void> | undefined {
-    return this.#components.reader.reserveMemory(context, bytes);
+    return this.state.reader.reserveMemory(context, bytes);
   }
 
   /** Starts a group of reads. The current revisions stay readable until the group is released. */
   holdReads(): HeldReads {
-    return this.#components.reader.hold();
+    return this.state.reader.hold();
   }
 
   /** Builds the response of an applied entry, and fetches the stored values that it needs, such as `prev_kv`. */
   resolve<T>(deferred: Deferred<T>, context?: RequestContext): T | Promise<T> {
-    return this.#components.reader.resolve(deferred, context);
+    return this.state.reader.resolve(deferred, context);
   }
 
   watch(target: Omit<WatchTarget, "minRevision">, startRevision: Revision, sink: WatchSink): WatchHandle {
-    return this.#components.watchers.add(target, startRevision, sink);
-  }
-
-  /** This member's counters since the process started. */
-  get stats(): NodeStats {
-    return this.#components.stats;
-  }
-
-  /** The number of reads in progress that keep a compaction from deleting rows. */
-  get openReads(): number {
-    return this.#components.openReads();
-  }
-
-  get watcherCounts(): { readonly all: number; readonly behind: number } {
-    return { all: this.#components.watchers.watcherCount, behind: this.#components.watchers.behindCount };
-  }
-
-  /** Resolves once the compaction to `revision` has deleted its rows from the store, so that a crash cannot undo it. */
-  compactionFinished(revision: Revision): Promise<void> {
-    return this.#components.compactor.waitUntilFlushed(revision);
-  }
-
-  hashKv(revision: Revision, context?: RequestContext): Promise<HashKvResult> {
-    return this.#components.hashing.hashKv(revision, context);
-  }
-
-  hash(context?: RequestContext): Promise<number> {
-    return this.#components.hashing.hash(context);
-  }
-
-  /** Takes a snapshot of the whole state for a client. The caller must release it. */
-  takeSnapshot(reader: SnapshotReader, isWanted: () => boolean): Promise<TakenSnapshot> {
-    return this.#components.snapshots.takeForClient(reader, isWanted);
-  }
-
-  get hasDefragmentationFailed(): boolean {
-    return this.#components.defragmenter.hasFailedRecently;
-  }
-
-  defragment(): Promise<void> {
-    return this.#components.defragmenter.run();
+    return this.state.watchers.add(target, startRevision, sink);
   }
 
   /**
@@ -283,30 +262,22 @@ export class Node {
    * `bad-leader-transferee` or `timeout-leader-transfer`, or with `leader-changed` if a different member was elected.
    */
   transferLeader(target: NodeId): Promise<void> {
-    return this.#components.transferLeader(target);
+    return this.#leaderTransfer.transferTo(target, this.#requests.requestTimeoutMs);
   }
 
   /** Resolves once this member's name and client URLs have been published through Raft. */
   get published(): Promise<void> {
-    return this.#components.published;
-  }
-
-  /**
-   * Runs the initial corruption check, before the member serves clients. Rejects if a peer has different data at the
-   * same revision.
-   */
-  checkCorruption(): Promise<void> {
-    return this.#components.checkCorruption();
+    return this.#publisher.published;
   }
 
   /** Transfers leadership to another connected voter, if this member is the leader. Call it before a shutdown. */
   async transferLeadershipAway(): Promise<void> {
-    await this.#components.transferAway();
+    await this.#leaderTransfer.transferAway().catch(() => false);
   }
 
   /** Whether this member has left Raft, or is about to: after a stop, a halt or its removal. */
   get isStopping(): boolean {
-    return this.#components.isStopping();
+    return this.#isStopping;
   }
 
   /**
@@ -314,12 +285,11 @@ export class Node {
    * and serves only its own state. A later `stop` leaves the files alone, because their paths may lead to other data.
    */
   halt(): void {
-    const { flusher, leaveRaft, leadership, impairment, clock } = this.#components;
     this.#isHalted = true;
-    flusher.outliveFailure();
-    leaveRaft();
-    leadership.update(NO_NODE, false, clock.monotonicMs(), this.raftStatus.term);
-    if (!this.isHaltedAlone) impairment.update("no-leader", 0, true);
+    this.state.flusher.outliveFailure();
+    this.#leaveRaft().catch(this.#dependencies.onFatal);
+    this.leadership.update(NO_NODE, false, this.clock.monotonicMs(), this.raftStatus.term);
+    if (!this.isHaltedAlone) this.impairment.update("no-leader", 0, true);
   }
 
   /** Whether this member has halted as the only voter, so that its state is the last that its cluster will have. */
@@ -329,7 +299,195 @@ export class Node {
   }
 
   /** Stops the member. Resolves once everything is flushed and closed. */
-  stop(): Promise<void> {
-    return this.#isHalted ? Promise.resolve() : this.#components.stop();
+  async stop(): Promise<void> {
+    if (this.#isHalted) return;
+    await this.#leaveRaft();
+    await Promise.all([this.#recovered.removalMarker.stop(), this.#recovered.divergence.stop()]);
+    this.#failureCheck.stop();
+    await this.#applyQueue.pauseWhenIdle();
+    await this.state.indexSaver.stop();
+    await this.state.flusher.stop();
+    await this.#log.close();
+    await this.replica.store.close();
+    await this.#recovered.lock.release();
+  }
+
+  #tick(): void {
+    this.#redirectIfImpaired();
+    if (this.isDamaged) this.state.indexSaver.saveIfDue();
+  }
+
+  /** Sends away the clients of the requests that are waiting, and have had no effect. */
+  #redirectIfImpaired(): void {
+    if (this.impairment.cause === undefined) return;
+    this.#requests.proposals.redirect();
+    this.#requests.readBarrier.redirect();
+  }
+
+  #followLeadership(): void {
+    this.leadership.onChange((previous) => this.#onLeader(previous));
+    this.leadership.pauses.onPause(({ monotonicMs }) => {
+      this.logger.warn("process pause detected", { took: `${monotonicMs.toFixed(0)}ms` });
+      this.#requests.logins.afterPause(monotonicMs);
+    });
+  }
+
+  #makeApplyQueue(): ApplyQueue {
+    const { localSnapshotter, indexSaver, authChanges } = this.state;
+    return new ApplyQueue({
+      ...this.state,
+      replica: this.replica,
+      clock: this.#dependencies.clock,
+      logger: this.logger,
+      proposals: this.#requests.proposals,
+      onConfOutcome: (outcome, change) => this.#onConfOutcome(outcome, change),
+      onApplyEvents: (applyEvents) => this.#effects.onApplyEvents(applyEvents),
+      onBatchApplied: () => {
+        authChanges.onApplied();
+        localSnapshotter.onApplied();
+        indexSaver.saveIfDue();
+      },
+      onTermApplied: (term) => this.leadership.onTermApplied(term),
+      watchStore: (operation) => this.#log.watchStore(operation),
+      onEntryFailed: (index, cause) => this.#failureCheck.confirmSkip(index, cause),
+      onFailure: this.#dependencies.onFatal,
+    });
+  }
+
+  #openLog(): Log {
+    const { wal } = this.#recovered;
+    const { stats, retentionSpace } = this.state;
+    const components = {
+      wal,
+      retentionSpace,
+      stats: stats.log,
+      client: this.#makeLogClient(),
+      leadership: this.leadership,
+    };
+    return this.#dependencies.openLog(logStart(this.config, this.#recovered), components);
+  }
+
+  /** Creates the callbacks through which the Raft log calls the state machine and its components. */
+  #makeLogClient(): LogClient {
+    const { replica, peers, removalMarker } = this.#recovered;
+    const { proposals, readBarrier } = this.#requests;
+    return {
+      proposals,
+      mayCommitEarly,
+      ...standbyClient(this.#recovered),
+      onCommitted: (batch) => {
+        this.state.localSnapshotter.onCommitted(batch.entries);
+        this.#applyQueue.push(batch);
+      },
+      onReadState: (context, index) => readBarrier.onReadState(context, index),
+      onTick: () => this.#tick(),
+      onImpairment: (cause, lastedMs, movesStreams) => {
+        this.impairment.update(cause, lastedMs, movesStreams);
+        this.#redirectIfImpaired();
+      },
+      snapshots: this.#makeSnapshotTransfer(),
+      blockedAt: () => this.#applyQueue.blockedAt,
+      requestHandlers: createPeerRequestHandlers({
+        ...this.state,
+        replica,
+        initialMembers: peers,
+        failureCheck: this.#failureCheck,
+        offeredVersion: () => this.#versionMonitor.offeredMode().version,
+        leases: () => this.leases,
+        changes: () => this.#memberChanges,
+        linearizable: () => readBarrier.wait(),
+      }),
+      removal: removalHandler({
+        marker: removalMarker,
+        replica,
+        isStopping: () => this.#isStopping,
+        onRemoved: (advice) => this.#onSelfRemoved(advice),
+        onFatal: this.#dependencies.onFatal,
+      }),
+    };
+  }
+
+  #makeSnapshotTransfer(): SnapshotTransfer {
+    return new SnapshotTransfer({
+      state: this.state,
+      replica: this.replica,
+      clock: this.#dependencies.clock,
+      onFailure: this.#dependencies.onFatal,
+      log: () => this.#log,
+      applyQueue: this.#applyQueue,
+      onInstalled: () => {
+        this.#requests.proposals.onSnapshotInstalled();
+        this.state.authChanges.onApplied();
+      },
+      onUnreadable: () => void this.#leaderTransfer.transferForSnapshot().catch(() => undefined),
+    });
+  }
+
+  #makeEffects(): ApplyEffects {
+    const { clock, logger } = this.#dependencies;
+    return new ApplyEffects({
+      replica: this.replica,
+      selfId: this.selfId,
+      clock,
+      logger,
+      log: this.#log,
+      compactor: this.state.compactor,
+      logins: this.logins,
+      spaceAlarm: this.#spaceAlarm,
+      onClusterVersion: (isDowngrade) => {
+        // Take a snapshot at a downgrade, because the older release must be able to read all log entries after the last
+        // snapshot.
+        if (isDowngrade) this.state.localSnapshotter.force();
+        this.#versionMonitor.updateStorage().catch(this.#dependencies.onFatal);
+      },
+      onSelfRemoved: () => this.#onSelfRemoved(),
+    });
+  }
+
+  #onLeader(previous: NodeId): void {
+    const { leader } = this.leadership;
+    this.#recovered.removalMarker.onLeader(leader);
+    if (leader !== NO_NODE) this.#requests.readBarrier.onLeaderChanged();
+    logLeader(this.logger, this.selfId, { leader, previous, term: this.#log.status.term });
+  }
+
+  #onConfOutcome(outcome: ConfOutcome, change: ConfChange | ConfChangeV2): void {
+    const { replica } = this.#recovered;
+    replica.confState = confStateAfter(replica.confState, outcome.effective);
+    this.#log.applyConfChange(outcome.effective);
+    this.#effects.onApplyEvents(outcome.applyEvents);
+    this.#confChanges.onApplied(outcome, change, replica.confState.votersOutgoing.length > 0);
+    logConfChange(this.logger, outcome, replica.confState);
+  }
+
+  #onSelfRemoved(advice?: string): void {
+    if (this.#isStopping) return;
+    this.#isStopping = true;
+    this.#memberChanges.onSelfRemoved();
+    this.#failPendingRequests();
+    this.#dependencies.clock.after(REMOVAL_EXIT_DELAY_MS, () => {
+      this.#dependencies.onRemoved(advice);
+    });
+  }
+
+  /** Fails every request that is waiting for the log with the fault "stopped". */
+  #failPendingRequests(): void {
+    this.#requests.proposals.fail("stopped");
+    this.#requests.readBarrier.fail("stopped");
+    this.#confChanges.fail();
+    this.state.applied.fail("stopped");
+  }
+
+  #leaveRaft(): Promise<void> {
+    this.#isStopping = true;
+    this.leadership.confirmation.stop();
+    this.#publisher.stop();
+    this.#versionMonitor.stop();
+    this.#spaceAlarm.stop();
+    this.leaseExpiry.stop();
+    this.corruptionCheck.stop();
+    this.#autoCompactor?.stop();
+    this.#failPendingRequests();
+    return this.#log.stop();
   }
 }

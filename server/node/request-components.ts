@@ -20,6 +20,8 @@ export interface RequestComponents {
   readonly proposals: Proposals<Outcome>;
   readonly readBarrier: ReadBarrier;
   readonly logins: Logins;
+  /** Resolves once this member has applied everything that was committed before the call. */
+  readonly catchUp: () => Promise<void>;
   readonly nextId: () => bigint;
   readonly electionTimeoutMs: number;
   readonly requestTimeoutMs: number;
@@ -67,6 +69,7 @@ export function makeRequestComponents(options: RequestComponentsOptions): Reques
   const catchUp = (): Promise<void> => readBarrier.wait();
   return {
     leadership,
+    catchUp,
     nextId,
     electionTimeoutMs,
     requestTimeoutMs: timeoutMs,

@@ -1,9 +1,8 @@
 import { ALL_BUCKETS } from "../backend/buckets.ts";
 import type { StateMachineOptions } from "../apply/state-machine.ts";
-import type { Node } from "./node.ts";
+import { Node } from "./node.ts";
 import { DEFAULT_QUOTA_BYTES, type NodeConfig, type NodeDependencies } from "./node-options.ts";
 import { DiskError } from "../ports/disk-error.ts";
-import { NodeRuntime } from "./node-runtime.ts";
 import { NodeStats } from "../replica/node-stats.ts";
 import { recover } from "../data-dir/recover.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
@@ -34,10 +33,7 @@ export async function startNode(config: NodeConfig, dependencies: NodeDependenci
     await closeRecovered(recovered);
     throw error;
   }
-  return new NodeRuntime(config, { ...dependencies, stats }, recovered, {
-    ...machine,
-    memberId: recovered.selfId,
-  }).node();
+  return new Node(config, { ...dependencies, stats }, recovered, { ...machine, memberId: recovered.selfId });
 }
 
 /**

@@ -185,6 +185,16 @@ export interface LogClient extends StandbyClient {
   onTick(): void;
   /** Called when this member's impairment changes. `lastedMs` is the time since the fault began. */
   onImpairment(cause: ImpairmentCause | undefined, lastedMs: number, movesStreams: boolean): void;
+  readonly snapshots: SnapshotClient;
+  /** Returns the index of the entry that cannot be applied, because it needs a record that no peer has sent. */
+  blockedAt(): Index | undefined;
+  /** The handlers for peer requests that need the replicated state. */
+  readonly requestHandlers: PeerRequestHandlers;
+  readonly removal: RemovalListener;
+}
+
+/** The state machine's side of a snapshot transfer. */
+export interface SnapshotClient {
   /**
    * Takes a snapshot of the current state. Returns undefined if the snapshot is not needed anymore or could not be read
    * completely.
@@ -207,15 +217,15 @@ export interface LogClient extends StandbyClient {
    * `onReplaced` before it applies a later entry.
    */
   installSnapshot(snapshot: Snapshot, onReplaced?: () => void): Promise<void>;
-  /** Returns the index of the entry that cannot be applied, because it needs a record that no peer has sent. */
-  blockedAt(): Index | undefined;
-  /** The handlers for peer requests that need the replicated state. */
-  readonly requestHandlers: PeerRequestHandlers;
+}
+
+/** Receives the findings of the safeguards that may end this member. */
+export interface RemovalListener {
   /** Called when these peers' reports show that the cluster has removed this member. */
   onRemoved(reporters: readonly NodeId[]): void;
   /**
    * Called when peers report this member as removed, and the report is unconfirmed or has proved wrong. The dispute
-   * must be saved for the next start.
+   * must be saved for the next start, in place of the previous one, because the power may fail at any moment.
    */
   onRemovalDisputed(dispute: RemovalDispute): void;
   /**
@@ -249,10 +259,8 @@ export interface PastRemoval {
   readonly advice: string;
 }
 
-/** The settings and recovered state that a log starts with. */
-export interface LogStart {
-  readonly selfId: NodeId;
-  readonly clusterId: ClusterId;
+/** The part of a member's configuration that the log reads. */
+export interface LogSettings {
   readonly tickMs: number;
   readonly electionTicks: number;
   readonly preVote: boolean;
@@ -266,6 +274,12 @@ export interface LogStart {
   readonly redirectsClients: boolean;
   /** The time after a start within which every running peer will have dialed this member. */
   readonly peerDialWindowMs: number;
+}
+
+/** The settings and recovered state that a log starts with. */
+export interface LogStart extends LogSettings {
+  readonly selfId: NodeId;
+  readonly clusterId: ClusterId;
   /** The maximum number of entries, and of bytes, that a compaction keeps in memory for slow followers. */
   readonly catchUpEntries: number;
   readonly catchUpBytes: number;

@@ -102,3 +102,9 @@ export interface PeerHandlers extends PeerRequestHandlers {
   isKnown(id: NodeId): boolean;
   isRemoved(id: NodeId): boolean;
 }
+
+/** The events that the channels to a peer report. */
+export type PeerEvents = Pick<
+  PeerHandlers,
+  "onRemoved" | "onDataMismatch" | "onPeerGone" | "onPeerDisconnected" | "onSnapshotSent"
+>;

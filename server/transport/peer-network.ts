@@ -6,7 +6,7 @@ import type { LogHistory } from "../ports/log-comparison.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Metrics } from "../ports/metrics.ts";
 import type { Network, PeerAddress, SnapshotBody } from "../ports/network.ts";
-import type { PeerHandlers } from "../ports/peer-handlers.ts";
+import type { PeerEvents, PeerHandlers } from "../ports/peer-handlers.ts";
 import { decodeConfChange, decodeConfChangeV2 } from "../proto/raft-codec-confchange.ts";
 import { EntryType, MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import { isLocalMessage, isLocalTarget } from "../raft/local-target.ts";
@@ -67,6 +67,7 @@ export class PeerNetwork implements Network {
   readonly tickets = new RecordTickets();
   readonly #options: PeerNetworkOptions;
   readonly #client: PeerClient;
+  readonly #events: PeerEvents;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #unreachable = new Set<NodeId>();
   readonly #ticker: Timer;
@@ -95,6 +96,19 @@ export class PeerNetwork implements Network {
     const { podAddresses } = options;
     this.#client = new PeerClient({ tls, security, localAddress, podAddresses, clock, dialTimeoutMs });
     this.metrics = networkMetrics(options.metrics, selfId, (id) => handlers.isRemoved(id));
+    this.#events = {
+      onRemoved: (id) => {
+        if (!this.#isClosed) handlers.onRemoved(id);
+      },
+      onDataMismatch: (id, mismatch) => {
+        if (!this.#isClosed) handlers.onDataMismatch(id, mismatch);
+      },
+      onPeerGone: (id) => {
+        if (!this.#isClosed) handlers.onPeerGone(id);
+      },
+      onPeerDisconnected: (id) => handlers.onPeerDisconnected(id),
+      onSnapshotSent: (id, isDelivered) => handlers.onSnapshotSent(id, isDelivered),
+    };
     for (const peer of options.peers) this.addPeer(peer);
     this.#ticker = clock.every(LINK_HEARTBEAT_MS / 2, () => this.#tick(), ROUGHLY);
     logger.info("started peer network", { "local-member-id": hexId(selfId), "cluster-id": hexId(clusterId) });
@@ -298,7 +312,7 @@ export class PeerNetwork implements Network {
   }
 
   #makePeer(address: PeerAddress): Peer {
-    const { handlers, clock, logger } = this.#options;
+    const { clock, logger } = this.#options;
     return new Peer({
       address,
       clock,
@@ -317,21 +331,7 @@ export class PeerNetwork implements Network {
       onUnreachable: () => {
         this.#reportUnreachable(address.id);
       },
-      onRemoved: () => {
-        if (!this.#isClosed) handlers.onRemoved(address.id);
-      },
-      onDataMismatch: (mismatch) => {
-        if (!this.#isClosed) handlers.onDataMismatch(address.id, mismatch);
-      },
-      onDisconnected: () => {
-        handlers.onPeerDisconnected(address.id);
-      },
-      onGone: () => {
-        if (!this.#isClosed) handlers.onPeerGone(address.id);
-      },
-      onSnapshotSent: (isDelivered) => {
-        handlers.onSnapshotSent(address.id, isDelivered);
-      },
+      events: this.#events,
     });
   }
 

@@ -3,7 +3,7 @@ import { hexId, type Index, type NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { PeerAddress, SnapshotBody } from "../ports/network.ts";
-import type { DataMismatch } from "../ports/peer-handlers.ts";
+import type { PeerEvents } from "../ports/peer-handlers.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
 import { DialBackoff } from "./dial-backoff.ts";
 import { parseLivePeers, type LivePeers } from "./live-peers.ts";
@@ -35,13 +35,7 @@ export interface PeerOptions {
   readonly onMessage: (message: Message) => void;
   readonly onLivePeers: (peers: LivePeers) => void;
   readonly onUnreachable: () => void;
-  readonly onRemoved: () => void;
-  readonly onDataMismatch: (mismatch: DataMismatch) => void;
-  /** Called when the stream on which the peer sends proposals has closed. */
-  readonly onDisconnected: () => void;
-  /** Called when the peer's streams have closed, and its port has then refused a connection. */
-  readonly onGone: () => void;
-  readonly onSnapshotSent: (isDelivered: boolean) => void;
+  readonly events: PeerEvents;
 }
 
 const STREAM_KINDS: readonly StreamKind[] = ["msgapp", "message"];
@@ -84,7 +78,7 @@ export class Peer {
       onFailed: () => {
         this.#pipeline.drop();
       },
-      onGone: options.onGone,
+      onGone: () => options.events.onPeerGone(this.id),
     });
     this.#writers = { msgapp: this.#makeWriter("msgapp"), message: this.#makeWriter("message") };
     this.#withdrawal = new ProposalWithdrawal({
@@ -110,7 +104,7 @@ export class Peer {
       onLost: () => {
         this.#reportSendFailure();
       },
-      onRemoved: options.onRemoved,
+      events: options.events,
     });
   }
 
@@ -160,18 +154,7 @@ export class Peer {
 
   /** Opens the streams on which this member receives the peer's messages. */
   start(): void {
-    const {
-      identity,
-      dataCheck,
-      client,
-      clock,
-      logger,
-      metrics,
-      onMessage,
-      onRemoved,
-      onDataMismatch,
-      onDisconnected,
-    } = this.#options;
+    const { identity, dataCheck, client, clock, logger, metrics, events, onMessage } = this.#options;
     const makeReader = (kind: StreamKind): StreamReader =>
       new StreamReader({
         kind,
@@ -179,15 +162,14 @@ export class Peer {
         dataCheck,
         client,
         clock,
-        onRemoved,
-        onDataMismatch,
+        events,
         onAccepted: (headers) => {
           const livePeers = parseLivePeers(headers);
           this.link.onAccepted(kind, livePeers);
           if (livePeers) this.#options.onLivePeers(livePeers);
         },
         onEnded: () => {
-          if (kind === "message") onDisconnected();
+          if (kind === "message") events.onPeerDisconnected(this.id);
         },
         peerId: this.id,
         urls: this.#urls,

@@ -1,5 +1,6 @@
 import { Fifo } from "../base/fifo.ts";
 import { hexId, type NodeId } from "../base/ids.ts";
+import type { PeerEvents } from "../ports/peer-handlers.ts";
 import { encodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { getHeader, messageHeaders, type NetworkIdentity } from "./network-identity.ts";
@@ -30,7 +31,7 @@ export interface PipelineOptions {
   readonly mayPost: () => boolean;
   readonly onSent: (bytes: number) => void;
   readonly onLost: () => void;
-  readonly onRemoved: () => void;
+  readonly events: PeerEvents;
 }
 
 /**
@@ -89,7 +90,7 @@ export class Pipeline {
   }
 
   async #post(message: Message): Promise<void> {
-    const { identity, dataCheck, peerId, urls, client, status, onSent, onLost, onRemoved } = this.#options;
+    const { identity, dataCheck, peerId, urls, client, status, onSent, onLost, events } = this.#options;
     const url = urls.pick();
     const body = encodeMessage(message);
     try {
@@ -105,7 +106,7 @@ export class Pipeline {
           ...dataCheck.headersFor(peerId),
         },
       });
-      if (isRemovalReport(response, message, identity)) onRemoved();
+      if (isRemovalReport(response, message, identity)) events.onRemoved(peerId);
       if (response.status !== 204) throw new Error(describeRejection(response));
       status.markActive();
       onSent(body.length);

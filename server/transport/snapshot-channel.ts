@@ -1,4 +1,5 @@
 import { hexId, type NodeId } from "../base/ids.ts";
+import type { PeerEvents } from "../ports/peer-handlers.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { SnapshotBody } from "../ports/network.ts";
 import type { Message } from "../proto/raft-message.ts";
@@ -14,8 +15,7 @@ export interface SnapshotChannelOptions extends Pick<SnapshotTransfer, "identity
   readonly status: PeerStatus;
   readonly logger: Logger;
   readonly metrics: NetworkMetrics;
-  readonly onRemoved: () => void;
-  readonly onSnapshotSent: (isDelivered: boolean) => void;
+  readonly events: PeerEvents;
 }
 
 /** Sends snapshots to one peer, one at a time, and reports the outcome of each. */
@@ -72,11 +72,11 @@ export class SnapshotChannel {
     }
     endInFlight();
     metrics.snapshotSent(peerId, isDelivered, (clock.monotonicMs() - startMs) / 1000);
-    this.#options.onSnapshotSent(isDelivered);
+    this.#options.events.onSnapshotSent(peerId, isDelivered);
   }
 
   async #postSnapshot(message: Message, body: SnapshotBody, signal: AbortSignal): Promise<void> {
-    const { peerId, urls, status, identity, dataCheck, client, clock, metrics, onRemoved } = this.#options;
+    const { peerId, urls, status, identity, dataCheck, client, clock, metrics, events } = this.#options;
     const url = urls.pick();
     const onSent = (bytes: number): void => {
       metrics.sentBytes(peerId, bytes);
@@ -95,7 +95,7 @@ export class SnapshotChannel {
         isPeerActive,
         onSent,
       });
-      if (isRemovalReport(response, message, identity)) onRemoved();
+      if (isRemovalReport(response, message, identity)) events.onRemoved(peerId);
       if (response.status !== 204) throw new Error(describeRejection(response));
       status.markActive();
     } catch (error) {

@@ -1,7 +1,7 @@
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { hexId, type NodeId } from "../base/ids.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
-import type { DataMismatch } from "../ports/peer-handlers.ts";
+import type { DataMismatch, PeerEvents } from "../ports/peer-handlers.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import type { DialBackoff } from "./dial-backoff.ts";
@@ -34,9 +34,7 @@ export interface StreamReaderOptions {
   readonly status: PeerStatus;
   readonly dialBackoff: DialBackoff;
   readonly onMessages: (messages: readonly Message[], bytes: number) => void;
-  /** Called when the peer reports that this member was removed. */
-  readonly onRemoved: () => void;
-  readonly onDataMismatch: (mismatch: DataMismatch) => void;
+  readonly events: PeerEvents;
   /** Called with the response's headers when the peer has accepted the stream. */
   readonly onAccepted: (headers: IncomingHttpHeaders) => void;
   /** Called when an established stream has closed. */
@@ -156,12 +154,12 @@ export class StreamReader {
 
   /** Checks a response from a member of this cluster for a removal report or a data mismatch, and reports either. */
   #checkResponse({ statusCode, headers }: IncomingMessage): DataMismatch | undefined {
-    const { identity, dataCheck, peerId, onRemoved, onDataMismatch } = this.#options;
+    const { identity, dataCheck, peerId, events } = this.#options;
     if (getHeader(headers, "x-etcd-cluster-id") !== hexId(identity.clusterId)) return undefined;
     // This is only one peer's report. `RemovalReports` decides whether to accept it.
-    if (statusCode === 410) onRemoved();
+    if (statusCode === 410) events.onRemoved(peerId);
     const mismatch = statusCode === DUPLICATE_PROCESS_STATUS ? "duplicate-self" : dataCheck.checkPeer(peerId, headers);
-    if (mismatch) onDataMismatch(mismatch);
+    if (mismatch) events.onDataMismatch(peerId, mismatch);
     return mismatch;
   }
 

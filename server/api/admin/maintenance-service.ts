@@ -56,19 +56,21 @@ export function maintenanceService(
     async defragment(_request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      await (servingState ? servingState.suspendDuring(() => node.defragment()) : node.defragment());
+      await (servingState
+        ? servingState.suspendDuring(() => node.state.defragmenter.run())
+        : node.state.defragmenter.run());
       return create(DefragmentResponseSchema);
     },
     async hash(_request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      const hash = await node.hash(call).catch(failAsDamaged);
+      const hash = await node.state.hashing.hash(call).catch(failAsDamaged);
       return create(HashResponseSchema, { hash, header: headerOf(node) });
     },
     async hashKV(request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      const { hash, revision, compactRevision } = await node
+      const { hash, revision, compactRevision } = await node.state.hashing
         .hashKv(Number(request.revision), call)
         .catch(failAsDamaged);
       return create(HashKVResponseSchema, {
@@ -151,8 +153,8 @@ async function streamSnapshot(
   const startMs = node.clock.monotonicMs();
   // As in etcd, the version is read before the snapshot is taken.
   const version = node.machine.storageVersion.storedVersion ?? "";
-  const snapshotFile = await node
-    .takeSnapshot(must(call.consumer, "the call has a response consumer"), () => !call.isCancelled)
+  const snapshotFile = await node.state.snapshots
+    .takeForClient(must(call.consumer, "the call has a response consumer"), () => !call.isCancelled)
     .catch(failAsDamaged);
   try {
     const hash = createHash("sha256");

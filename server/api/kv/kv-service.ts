@@ -86,7 +86,7 @@ export function kvService(
       const call = access.shareChecks(context);
       await access.requireAdmin(call);
       const response = await write<CompactionResponse>(node, access, call, { compaction: request });
-      if (request.physical) await node.compactionFinished(Number(request.revision));
+      if (request.physical) await node.state.compactor.waitUntilFlushed(Number(request.revision));
       return response;
     },
   };

@@ -31,11 +31,11 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
         () => compaction.lastUnixSeconds,
       ],
       ["etcd_debugging_mvcc_watch_stream_total", "Total number of watch streams.", () => watches.streams],
-      ["etcd_debugging_mvcc_watcher_total", "Total number of watchers.", () => node.watcherCounts.all],
+      ["etcd_debugging_mvcc_watcher_total", "Total number of watchers.", () => node.state.watchers.watcherCount],
       [
         "etcd_debugging_mvcc_slow_watcher_total",
         "Total number of unsynced slow watchers.",
-        () => node.watcherCounts.behind,
+        () => node.state.watchers.behindCount,
       ],
       [
         "etcd_debugging_mvcc_pending_events_total",
@@ -91,7 +91,7 @@ function sizes(node: Node): readonly MetricRow[] {
     [
       "etcd_mvcc_db_open_read_transactions",
       "The number of open reads, which delay the deletion of the revisions that they need.",
-      () => node.openReads,
+      () => node.state.openReads(),
     ],
     ["kvorum_value_cache_bytes", "Current size of the value cache in bytes.", () => node.machine.mvcc.cacheBytes],
     ["etcd_debugging_mvcc_keys_total", "Total number of keys.", () => node.machine.mvcc.keyCount],

@@ -75,7 +75,7 @@ export class WatchFeed {
 
   constructor(node: Node, { key, rangeEnd }: WatchedKeys, from: Revision, checkPermission: () => void) {
     this.#checkPermission = checkPermission;
-    this.#unsubscribe = node.onAuthChange(() => this.#notify());
+    this.#unsubscribe = node.state.authChanges.subscribe(() => this.#notify());
     const sink: WatchSink = {
       deliver: (events) => {
         for (const event of events) this.#queue.push(event);

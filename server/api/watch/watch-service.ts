@@ -24,7 +24,7 @@ export function watchService(
       refuseOnLearner(node);
       const permissions = new WatchPermissions(node, access, call);
       const stream = new WatchStream(node, call, limits, pace, permissions);
-      const unsubscribe = node.onAuthChange(() => stream.onAuthChange());
+      const unsubscribe = node.state.authChanges.subscribe(() => stream.onAuthChange());
       const admitter = limiter && new WatchAdmitter(limiter, stream, call);
       const serving = serve(stream, call, permissions, admitter);
       try {

@@ -1,20 +1,21 @@
 import { hexId, type NodeId } from "../../base/ids.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { LogClient } from "../../ports/log.ts";
+import type { RemovalListener } from "../../ports/log.ts";
 import type { DataMismatch } from "../../ports/peer-handlers.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
+import type { ElectionHold } from "./election-hold.ts";
 import { lacksQuorum } from "./lacks-quorum.ts";
 
 export interface IncompatiblePeersOptions {
   readonly raft: Pick<RawNode, "status">;
   readonly logger: Logger;
-  readonly client: Pick<LogClient, "onOriginMismatch">;
+  readonly listener: Pick<RemovalListener, "onOriginMismatch" | "onSuperseded">;
   /**
    * Whether this data directory may have been created in place of a lost one. That is possible on the member's first
    * start, or if a marker file records an earlier report that the cluster continued without this member.
    */
   readonly mayBeSuperseded: boolean;
-  readonly onSuperseded: LogClient["onSuperseded"];
+  readonly electionHold: Pick<ElectionHold, "holdUntilExit">;
 }
 
 const MISMATCH_MESSAGES: Readonly<Record<Exclude<DataMismatch, "rejoin-pending">, string>> = {
@@ -78,13 +79,13 @@ export class IncompatiblePeers {
     // The reports about past members must not keep a current member's mismatch from being handled.
     if (this.#reported.size >= MAX_REPORTED_MISMATCHES && !this.#isInConfiguration(peer)) return;
     this.#reported.add(key);
-    const { raft, logger, client } = this.#options;
+    const { raft, logger, listener } = this.#options;
     logger.error(MISMATCH_MESSAGES[mismatch], { "remote-peer-id": hexId(peer) });
     if (mismatch === "peer-lost-disk") this.#onPeerLostDisk(peer);
     if (mismatch === "superseded") this.#onSuperseded(peer);
     if (mismatch !== "origin") return;
     this.#peersWithOtherOrigin.add(peer);
-    client.onOriginMismatch(lacksQuorum(raft, (id) => !this.#peersWithOtherOrigin.has(id)));
+    listener.onOriginMismatch(lacksQuorum(raft, (id) => !this.#peersWithOtherOrigin.has(id)));
   }
 
   /**
@@ -96,11 +97,12 @@ export class IncompatiblePeers {
    * member's log has no record of, as happens when an initial member bootstraps a second time.
    */
   #onSuperseded(peer: NodeId): void {
-    const { raft, mayBeSuperseded, onSuperseded } = this.#options;
+    const { raft, mayBeSuperseded, electionHold, listener } = this.#options;
     if (!mayBeSuperseded) return;
     this.#supersedingPeers.add(peer);
-    if (!this.#isInConfiguration(peer) || lacksQuorum(raft, (id) => !this.#supersedingPeers.has(id)))
-      onSuperseded([...this.#supersedingPeers]);
+    if (this.#isInConfiguration(peer) && !lacksQuorum(raft, (id) => !this.#supersedingPeers.has(id))) return;
+    electionHold.holdUntilExit();
+    listener.onSuperseded([...this.#supersedingPeers]);
   }
 
   #isInConfiguration(peer: NodeId): boolean {

@@ -1,8 +1,9 @@
 import { hexId, NO_NODE, type NodeId } from "../../base/ids.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { RemovalDispute } from "../../ports/log.ts";
+import type { RemovalListener } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
+import type { ElectionHold } from "./election-hold.ts";
 import { lacksQuorum } from "./lacks-quorum.ts";
 
 /** How long to wait for unreachable peers. By then their streams have either opened or timed out. */
@@ -26,13 +27,8 @@ export interface RemovalReportsOptions {
    * work with this member.
    */
   readonly refuted: readonly NodeId[];
-  /** Called when the reports of these peers show that the cluster has removed this member. */
-  readonly onRemoved: (reporters: readonly NodeId[]) => void;
-  /**
-   * Called with the state to persist, which replaces the previous state. It must be saved because the power may fail at
-   * any moment.
-   */
-  readonly onDisputed: (dispute: RemovalDispute) => void;
+  readonly electionHold: Pick<ElectionHold, "holdUntilExit">;
+  readonly listener: Pick<RemovalListener, "onRemoved" | "onRemovalDisputed">;
 }
 
 /**
@@ -118,7 +114,8 @@ export class RemovalReports {
   }
 
   #confirmRemoval(): void {
-    this.#options.onRemoved([...this.#reporters]);
+    this.#options.electionHold.holdUntilExit();
+    this.#options.listener.onRemoved([...this.#reporters]);
   }
 
   /** Whether there is a leader. A removed member loses its leader within a few election timeouts. */
@@ -140,7 +137,10 @@ export class RemovalReports {
   }
 
   #saveDispute(): void {
-    this.#options.onDisputed({ unconfirmed: [...this.#unconfirmedReporters], refuted: [...this.#refutedReporters] });
+    this.#options.listener.onRemovalDisputed({
+      unconfirmed: [...this.#unconfirmedReporters],
+      refuted: [...this.#refutedReporters],
+    });
   }
 
   /**

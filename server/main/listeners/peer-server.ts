@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
 import { hexId, type NodeId } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
-import { Consensus } from "../../consensus/consensus.ts";
+import { Consensus, type LogComponents } from "../../consensus/consensus.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
 import { memberClock, nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { LogComponents, NodeDependencies } from "../../node/node-options.ts";
+import type { NodeDependencies } from "../../node/node-options.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Log, LogStart } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";

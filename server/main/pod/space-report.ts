@@ -29,7 +29,7 @@ export function spaceReport(node: Node, volumeFreeBytes: number | undefined): Sp
     indexLimitBytes: indexMemory.limitBytes,
     isMemoryFull: indexMemory.hasCausedNoSpaceAlarm || indexMemory.isFull,
     isDefragmenting: stats.disk.defragsRunning > 0,
-    hasDefragmentationFailed: node.hasDefragmentationFailed,
+    hasDefragmentationFailed: node.state.defragmenter.hasFailedRecently,
     volumeFreeBytes,
   };
 }

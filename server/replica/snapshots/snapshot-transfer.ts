@@ -5,7 +5,7 @@ import type { AppliedIndex } from "../applied-index.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { isUnreadable } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
-import type { Log, LogClient, OfferedSnapshot, ReceivedSnapshot } from "../../ports/log.ts";
+import type { Log, SnapshotClient, OfferedSnapshot, ReceivedSnapshot } from "../../ports/log.ts";
 import type { SnapshotBody } from "../../ports/network.ts";
 import { pause } from "../../ports/pause.ts";
 import type { Snapshot } from "../../proto/raft-message.ts";
@@ -47,7 +47,8 @@ export interface SnapshotTransferOptions {
   readonly state: SnapshotComponents;
   readonly replica: Replica;
   readonly clock: Clock;
-  readonly log: Pick<Log, "addMember" | "removeMember">;
+  /** A getter, because the log is created later. */
+  readonly log: () => Pick<Log, "addMember" | "removeMember">;
   readonly applyQueue: ApplyQueue;
   /** Called when a snapshot has replaced the replicated state. */
   readonly onInstalled: () => void;
@@ -61,10 +62,7 @@ export interface SnapshotTransferOptions {
  * The state machine's side of Raft's snapshot transfer. On a leader it provides snapshots for followers. On a follower
  * it receives the leader's snapshot and replaces the local state with it.
  */
-export class SnapshotTransfer implements Pick<
-  LogClient,
-  "offerSnapshot" | "receiveSnapshot" | "keepSnapshot" | "dropSnapshot" | "installSnapshot"
-> {
+export class SnapshotTransfer implements SnapshotClient {
   readonly #options: SnapshotTransferOptions;
 
   constructor(options: SnapshotTransferOptions) {
@@ -178,8 +176,8 @@ export class SnapshotTransfer implements Pick<
   #syncMembersToLog(): void {
     const { replica, log } = this.#options;
     const { membership } = replica.machine;
-    for (const member of membership.members) log.addMember(member);
-    for (const id of membership.removedIds) log.removeMember(id);
+    for (const member of membership.members) log().addMember(member);
+    for (const id of membership.removedIds) log().removeMember(id);
   }
 }
 

@@ -93,7 +93,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "hide-snapshot-from-proposals",
     rule: "The proposals learn of every installed snapshot.",
-    file: "server/node/node-runtime.ts",
+    file: "server/node/node.ts",
     find: "this.#requests.proposals.onSnapshotInstalled()",
     replace: "undefined",
     tests: "test/unit/replica/repeated-writes.test.ts",

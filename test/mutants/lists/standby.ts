@@ -118,8 +118,8 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     name: "standby-lagging-voter",
     rule: "A voter that lags is no divergence.",
     file: "server/consensus/safeguards/history-verdict.ts",
-    find: "if (voters.every(([id, peer]) => isHistory(peer)",
-    replace: "if (voters.some(([id, peer]) => isHistory(peer)",
+    find: "if (voters.every(([id, peer]) => peer?.memberId",
+    replace: "if (voters.some(([id, peer]) => peer?.memberId",
     tests: "test/simulation/cluster/divergence.test.ts",
   },
   {

@@ -35,7 +35,7 @@ export async function checkMembersEqual(members: readonly SimulatedMember[]): Pr
     members.map(async ({ name, node }) => {
       if (!node) throw new Violation(`${name} has exited`);
       const { currentRevision, compactRevision } = node.machine.mvcc;
-      const { hash } = await node.hashKv(currentRevision);
+      const { hash } = await node.state.hashing.hashKv(currentRevision);
       return {
         name,
         text: `revision ${String(currentRevision)}, compacted ${String(compactRevision)}, hash ${String(hash)}`,

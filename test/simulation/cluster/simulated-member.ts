@@ -1,11 +1,11 @@
 import { DEFAULT_COMPATIBILITY } from "../../../server/base/compatibility.ts";
-import { Consensus } from "../../../server/consensus/consensus.ts";
+import { Consensus, type LogComponents } from "../../../server/consensus/consensus.ts";
 import type { Random } from "../../../server/base/prng.ts";
 import type { NodeId } from "../../../server/base/ids.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import type { InitialMember } from "../../../server/data-dir/bootstrap/bootstrap.ts";
 import type { Node } from "../../../server/node/node.ts";
-import type { LogComponents, NodeConfig } from "../../../server/node/node-options.ts";
+import type { NodeConfig } from "../../../server/node/node-options.ts";
 import { startNode } from "../../../server/node/start-node.ts";
 import type { ApplyBatch, LogStart } from "../../../server/ports/log.ts";
 import type { LogFields, Logger } from "../../../server/ports/logger.ts";

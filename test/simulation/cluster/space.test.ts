@@ -21,7 +21,7 @@ class FillingCluster extends SmallCluster {
   async compact(): Promise<void> {
     const revision = this.node().machine.mvcc.currentRevision;
     await this.write({ compaction: { revision: BigInt(revision) } });
-    await this.runToCompletion(this.node().compactionFinished(revision));
+    await this.runToCompletion(this.node().state.compactor.waitUntilFlushed(revision));
   }
 
   async disarmAlarms(): Promise<void> {
@@ -72,7 +72,7 @@ test.each(CASES)(
       () => cluster.write(PUT_LAST_KEY).then(() => cluster.fill(random)),
       () => cluster.deleteAll(),
       () => cluster.compact(),
-      () => cluster.runToCompletion(cluster.node().defragment()),
+      () => cluster.runToCompletion(cluster.node().state.defragmenter.run()),
       () => cluster.disarmAlarms(),
     ];
     for (const [index, step] of [...recoverySteps, ...recoverySteps].entries()) {
@@ -148,7 +148,7 @@ test("a compaction that is blocked by a snapshot does not delay the NOSPACE alar
   const put: Command = { put: { key: bytes("large"), value: new Uint8Array(1 << 20) } };
   for (let n = 0; n < 18; n++) expect(await cluster.write(put)).toBeUndefined();
   const reader = { host: "client", connection: {}, onFinished: () => undefined };
-  await cluster.runToCompletion(cluster.node().takeSnapshot(reader, () => true));
+  await cluster.runToCompletion(cluster.node().state.snapshots.takeForClient(reader, () => true));
   await cluster.write({ compaction: { revision: BigInt(cluster.node().machine.mvcc.currentRevision) } });
   await cluster.advance(500);
   let fault: string | undefined;

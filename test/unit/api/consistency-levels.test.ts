@@ -49,9 +49,13 @@ function rejectingNode(): Node {
       ...memberChanges(),
       standby: { add: rejectChange, switchOver: rejectChange },
     },
-    hash: () => Promise.resolve(1),
-    hashKv: () => Promise.resolve({ hash: 1, revision: 1, compactRevision: 0 }),
-    defragment: () => Promise.resolve(),
+    state: {
+      hashing: {
+        hash: () => Promise.resolve(1),
+        hashKv: () => Promise.resolve({ hash: 1, revision: 1, compactRevision: 0 }),
+      },
+      defragmenter: { run: () => Promise.resolve() },
+    },
     transferLeader: () => Promise.resolve(),
     read: (fetching: Generator<unknown, unknown>) => fetching.next().value,
   } as unknown as Node;

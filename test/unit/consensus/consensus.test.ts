@@ -91,7 +91,7 @@ describe("a member without a leader", () => {
     const member = new ScriptedMember();
     reportRemoval(2n, 3n)(member);
     await member.receive("Vote", AFTER_BASE);
-    expect([member.client.onRemoved.mock.calls, member.take("VoteResp")]).toEqual([[[[2n, 3n]]], []]);
+    expect([member.client.removal.onRemoved.mock.calls, member.take("VoteResp")]).toEqual([[[[2n, 3n]]], []]);
   });
 
   test.each([
@@ -100,14 +100,17 @@ describe("a member without a leader", () => {
   ])("tells the state machine that its cluster works without it: %s", (_, options) => {
     const member = new ScriptedMember(options);
     supersede(member);
-    expect(member.client.onSuperseded.mock.calls).toEqual([[[9n]]]);
+    expect(member.client.removal.onSuperseded.mock.calls).toEqual([[[9n]]]);
   });
 
   test("saves an unconfirmed removal report until it has a leader", async () => {
     const member = new ScriptedMember();
     reportRemoval(3n)(member);
     await member.follow();
-    expect(member.client.onRemovalDisputed.mock.calls.map(([{ unconfirmed }]) => unconfirmed)).toEqual([[3n], []]);
+    expect(member.client.removal.onRemovalDisputed.mock.calls.map(([{ unconfirmed }]) => unconfirmed)).toEqual([
+      [3n],
+      [],
+    ]);
   });
 
   test.each([

@@ -153,7 +153,7 @@ const snapshotMessage = ({ confState }, { at = 20, ...fields } = {}) => {
 /** Returns what has become of the received store. */
 async function transfer(member, fields?) {
   await Promise.all([member.handlers.onSnapshot(snapshotMessage(member, fields), []), member.run()]);
-  const { keepSnapshot, dropSnapshot, installSnapshot } = member.client;
+  const { keepSnapshot, dropSnapshot, installSnapshot } = member.client.snapshots;
   const installed = installSnapshot.mock.calls.map(([{ metadata }]) => metadata.index);
   return { kept: keepSnapshot.mock.calls, dropped: dropSnapshot.mock.calls, installed };
 }
@@ -177,7 +177,7 @@ describe("a snapshot from the leader", () => {
     const member = new ScriptedMember();
     const terms = historyFrom({ index: 20, term: 2 });
     await transfer(member, { context: new TextEncoder().encode(formatTermHistory(terms)) });
-    expect(member.client.receiveSnapshot.mock.calls[0][0]).toMatchObject({ index: 20, terms });
+    expect(member.client.snapshots.receiveSnapshot.mock.calls[0][0]).toMatchObject({ index: 20, terms });
   });
 
   test.each([
@@ -187,12 +187,12 @@ describe("a snapshot from the leader", () => {
     const member = new ScriptedMember();
     member.client.divergence.isFound = isFound;
     await expect(transfer(member, fields)).rejects.toThrow(message);
-    expect(member.client.receiveSnapshot).not.toHaveBeenCalled();
+    expect(member.client.snapshots.receiveSnapshot).not.toHaveBeenCalled();
   });
 
   test("is deleted if a standby finds during the transfer that it has diverged", async () => {
     const member = new ScriptedMember();
-    member.client.receiveSnapshot.mockImplementation(async () => {
+    member.client.snapshots.receiveSnapshot.mockImplementation(async () => {
       member.client.divergence.isFound = true;
       return "store";
     });
@@ -244,7 +244,11 @@ describe("an event of the transport", () => {
   ])("a leader continues after a snapshot only if that was delivered: %s", async (isDelivered, expected) => {
     const member = await new ScriptedMember().lead([2n]);
     const metadata = { index: BASE, term: 1, confState: member.confState };
-    member.client.offerSnapshot.mockResolvedValue({ metadata, terms: historyFrom(metadata), release: vi.fn() });
+    member.client.snapshots.offerSnapshot.mockResolvedValue({
+      metadata,
+      terms: historyFrom(metadata),
+      release: vi.fn(),
+    });
     await member.receive("AppResp", { from: 3n, index: BASE, reject: true });
     await member.network.sendSnapshot.mock.calls[0][1].release();
     member.handlers.onSnapshotSent(3n, isDelivered);
@@ -258,7 +262,7 @@ describe("an event of the transport", () => {
     member.handlers.onRejoined(3n);
     const { members } = await member.log.clusterProgress();
     expect([members.get(2n).match, members.get(3n).match]).toEqual([BASE + 1, 0]);
-    expect(member.client.onRemovalDisputed.mock.calls).toEqual([[{ unconfirmed: [], refuted: [] }]]);
+    expect(member.client.removal.onRemovalDisputed.mock.calls).toEqual([[{ unconfirmed: [], refuted: [] }]]);
   });
 
   test("the transport's check for a pause reports one before any tick", () => {

@@ -53,8 +53,10 @@ function setUp() {
         applied.push(...batch.entries.map(({ index }) => index));
       },
       onReadState: () => undefined,
-      installSnapshot: (snapshot, onReplaced) =>
-        new Promise((complete) => installs.push({ snapshot, onReplaced, complete })),
+      snapshots: {
+        installSnapshot: (snapshot, onReplaced) =>
+          new Promise((complete) => installs.push({ snapshot, onReplaced, complete })),
+      },
     },
     onApplied: () => undefined,
     onSendSnapshot: () => undefined,

@@ -127,9 +127,11 @@ describe("ReadyLoop", () => {
           }),
         },
         onCommitted: (batch) => void batches.push(batch),
-        installSnapshot: ({ metadata }) => {
-          events.push(`install ${String(metadata.index)}`);
-          return snapshotInstall.promise;
+        snapshots: {
+          installSnapshot: ({ metadata }) => {
+            events.push(`install ${String(metadata.index)}`);
+            return snapshotInstall.promise;
+          },
         },
       },
       onApplied: () => undefined,

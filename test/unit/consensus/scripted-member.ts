@@ -59,10 +59,13 @@ export class ScriptedMember {
     fetchHistory: vi.fn(async (memberId) => ({ memberId, terms: TERMS, commit: BASE, lastIndex: BASE })),
   };
   readonly client = {
-    ...spies("onReadState", "onImpairment", "keepSnapshot", "dropSnapshot", "installSnapshot", "offerSnapshot"),
-    ...spies("onTick", "onRemoved", "onRemovalDisputed", "onOriginMismatch", "onSuperseded"),
+    ...spies("onReadState", "onImpairment", "onTick"),
+    removal: spies("onRemoved", "onRemovalDisputed", "onOriginMismatch", "onSuperseded"),
     blockedAt: () => undefined,
-    receiveSnapshot: vi.fn(async () => "store"),
+    snapshots: {
+      ...spies("keepSnapshot", "dropSnapshot", "installSnapshot", "offerSnapshot"),
+      receiveSnapshot: vi.fn(async () => "store"),
+    },
     proposals: { hasQueued: false },
     divergence: { isFound: false },
     isStandby: () => false,

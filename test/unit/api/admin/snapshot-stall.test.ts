@@ -14,7 +14,11 @@ test("fails the stream and releases the snapshot if the client reads nothing for
     },
     release: async () => void (isReleased = true),
   };
-  const node = { clock, machine: { storageVersion: {} }, takeSnapshot: async () => snapshot } as unknown as Node;
+  const node = {
+    clock,
+    machine: { storageVersion: {} },
+    state: { snapshots: { takeForClient: async () => snapshot } },
+  } as unknown as Node;
   const access = { requireAdmin: async () => undefined, checkStillAdmin: () => undefined } as unknown as Access;
   const stalled = Promise.withResolvers<void>();
   const call = {

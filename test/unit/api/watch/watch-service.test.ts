@@ -28,7 +28,7 @@ function countingService() {
     },
     raftStatus: { term: 1 },
     watch: () => handle,
-    onAuthChange: () => () => undefined,
+    state: { authChanges: { subscribe: () => () => undefined } },
   };
   const limits = { fragmentBytes: 1_000_000, progressIntervalMs: PROGRESS_INTERVAL_MS };
   const service = watchService(node as never, { isEnabled: false } as never, limits);

@@ -20,9 +20,9 @@ function reportMismatches(
   const incompatiblePeers = new IncompatiblePeers({
     logger,
     raft: new RawNodeGroup({ voters }).node(1n),
-    client,
+    listener: { ...client, onSuperseded },
     mayBeSuperseded,
-    onSuperseded,
+    electionHold: { holdUntilExit: () => undefined },
   });
   for (const [peer, mismatch] of mismatches) incompatiblePeers.report(peer, mismatch);
   return {

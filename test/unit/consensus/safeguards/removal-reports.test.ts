@@ -24,8 +24,8 @@ function setUp(
   const state = { leader: 0n, connected };
   const reports = new RemovalReports({
     clock,
-    onRemoved,
-    onDisputed,
+    listener: { onRemoved, onRemovalDisputed: onDisputed },
+    electionHold: { holdUntilExit: () => undefined },
     refuted,
     logger: silentLogger,
     raft: { status: () => ({ ...raft.status(), leader: state.leader }) },

@@ -100,7 +100,7 @@ function installingFollower({ appliedWhenIdle = 5 } = {}) {
   };
   const transfer = new SnapshotTransfer({
     replica,
-    log: { addMember: step("added"), removeMember: step("removed") },
+    log: () => ({ addMember: step("added"), removeMember: step("removed") }),
     applyQueue: {
       pauseWhenIdle: () => slowStep("paused")().then(() => (applied.value = appliedWhenIdle)),
       resume: step("resumed"),
