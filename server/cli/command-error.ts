@@ -1,4 +1,4 @@
-import { DataFolderError } from "../data-dir/data-folder.ts";
+import { DataFolderError } from "../data-dir/data-folder-error.ts";
 import { RestoreError } from "../data-dir/restore/restore-snapshot.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import { SnapshotError } from "../snapshot/snapshot-error.ts";

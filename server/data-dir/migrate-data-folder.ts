@@ -1,11 +1,13 @@
 import { basename, dirname, join } from "node:path";
 import type { Disk } from "../ports/disk.ts";
 import { DiskError } from "../ports/disk-error.ts";
-import { DATA_FORMAT, newestStoreFolder, readFormat, writeFormat, type DataFolder } from "./data-folder.ts";
+import type { DataFolder } from "./data-folder.ts";
+import { DATA_FORMAT, readFormat, writeFormat } from "./format-file.ts";
 import type { RecoveredMember, RecoverOptions } from "./recovered.ts";
 import { writeStandbyMarker } from "./safeguards/standby-marker.ts";
 import { must } from "../base/assert.ts";
 import { writeReadme } from "./safeguards/etcd-guard.ts";
+import { newestStoreFolder } from "./store/store-folders.ts";
 
 /** This format differed from the one before it only in that the cluster had had a standby. */
 const STANDBY_FORMAT = 3;

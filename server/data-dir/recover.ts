@@ -10,19 +10,11 @@ import { WireError } from "../proto/wire-error.ts";
 import type { WalSnapshot } from "../wal/record.ts";
 import { WalError } from "../wal/wal-error.ts";
 import { Wal, walExists } from "../wal/wal.ts";
-import {
-  checkDataFolder,
-  damagedFolderError,
-  DataFolderError,
-  DATA_FORMAT,
-  readFormat,
-  prepareDataFolder,
-  removeLeftovers,
-  storeFolder,
-  syncDirectoryEntries,
-  type DataFolder,
-} from "./data-folder.ts";
+import { damagedFolderError, DataFolderError } from "./data-folder-error.ts";
+import type { DataFolder } from "./data-folder.ts";
 import { hasOwnWalLock } from "./data-dir-lock.ts";
+import { DATA_FORMAT, readFormat } from "./format-file.ts";
+import { checkDataFolder, prepareDataFolder } from "./prepare-data-folder.ts";
 import { DivergenceMarker, hasDivergenceMarker } from "./safeguards/divergence-marker.ts";
 import { inspectData } from "./safeguards/inspect-data.ts";
 import {
@@ -49,6 +41,7 @@ import type { RecoveredLog } from "../ports/log.ts";
 import type { Recovered, RecoveredMember, RecoverOptions } from "./recovered.ts";
 import { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
+import { removeLeftovers, storeFolder, syncDirectoryEntries } from "./store/store-folders.ts";
 import { warnOfUnreadableNames } from "./store/warn-of-unreadable-names.ts";
 import type { Store } from "../backend/store.ts";
 import { unlessUnreadable } from "../ports/damage-error.ts";

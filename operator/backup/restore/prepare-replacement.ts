@@ -1,5 +1,6 @@
+import { newestStoreFolder } from "../../../server/data-dir/store/store-folders.ts";
 import { openDiskStore } from "../../../server/host/store/open-store.ts";
-import { dataFolder, newestStoreFolder } from "../../../server/data-dir/data-folder.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { finishReplacement, newDataFolder } from "../../../server/data-dir/restore/replacement.ts";
 import { readVolume } from "../../../server/data-dir/permits/volume-files.ts";
 import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";

@@ -1,5 +1,6 @@
 import { messageOf } from "../../../server/base/message-of.ts";
-import { dataFolder, NewerFormatError } from "../../../server/data-dir/data-folder.ts";
+import { NewerFormatError } from "../../../server/data-dir/data-folder-error.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { readStoppedMember, type StoppedMemberData } from "../../../server/data-dir/restore/read-stopped-member.ts";
 import { beginCopy } from "../../../server/host/leveldb/begin-copy.ts";
 import { DiskError } from "../../../server/ports/disk-error.ts";

@@ -7,8 +7,9 @@ import { downgradeAdvice, type EtcdTarget } from "../../data-dir/conversion/etcd
 import { isEtcdDataDir } from "../../data-dir/conversion/inspect-etcd-data.ts";
 import { discardUncommitted } from "../../data-dir/conversion/staged-files.ts";
 import { withConversionLock } from "../../data-dir/conversion/with-conversion-lock.ts";
-import { dataFolder, isPrepared, lockPath, type DataFolder } from "../../data-dir/data-folder.ts";
+import { dataFolder, type DataFolder, lockPath } from "../../data-dir/data-folder.ts";
 import { hasOwnWalLock } from "../../data-dir/data-dir-lock.ts";
+import { isPrepared } from "../../data-dir/format-file.ts";
 import { hasConversionMarker } from "../../data-dir/safeguards/etcd-guard.ts";
 import { freeBytes } from "../../host/disk/free-space.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";

@@ -1,8 +1,8 @@
 import { basename, join } from "node:path";
-import { storeFolders } from "../../data-dir/data-folder.ts";
 import { scanRows } from "../../data-dir/restore/read-stopped-member.ts";
 import { restoreRows, type RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
 import { ALL_BUCKETS } from "../../backend/buckets.ts";
+import { storeFolders } from "../../data-dir/store/store-folders.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { rejectMissingLog } from "../../host/leveldb/leveldown-damage.ts";
 import { cloneStore } from "../../host/store/clone-store.ts";

@@ -1,7 +1,9 @@
 import { join } from "node:path";
 import type { RowStore } from "../../backend/store.ts";
 import { lockDataDir } from "../../data-dir/data-dir-lock.ts";
-import { dataFolder, lockPath, NewerFormatError, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
+import { NewerFormatError } from "../../data-dir/data-folder-error.ts";
+import { dataFolder, type DataFolder, lockPath } from "../../data-dir/data-folder.ts";
+import { readFormat } from "../../data-dir/format-file.ts";
 import type { RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
 import type { Dropped } from "../../data-dir/salvage/dropped-data.ts";
 import { SalvageError } from "../../data-dir/salvage/salvage-error.ts";

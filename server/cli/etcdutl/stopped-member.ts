@@ -1,9 +1,11 @@
 import { join } from "node:path";
 import type { Store } from "../../backend/store.ts";
+import { readFormat } from "../../data-dir/format-file.ts";
+import { newestStoreFolder } from "../../data-dir/store/store-folders.ts";
 import { openDiskStore } from "../../host/store/open-store.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { dataFolder, lockPath, newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
+import { dataFolder, type DataFolder, lockPath } from "../../data-dir/data-folder.ts";
 import { lockDataDir } from "../../data-dir/data-dir-lock.ts";
 import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etcd-guard.ts";
 import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";

@@ -4,17 +4,10 @@ import { StateMachine } from "../../apply/state-machine.ts";
 import type { Store } from "../../backend/store.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { removeWal, Wal, walExists } from "../../wal/wal.ts";
+import { DATA_FORMAT, readFormat, writeFormat } from "../format-file.ts";
+import { allStoreFolders, removeLeftovers, storeFolder, syncDirectoryEntries } from "../store/store-folders.ts";
 import { bootstrapExisting, bootstrapNew, type BootstrapState } from "./bootstrap.ts";
-import {
-  allStoreFolders,
-  DATA_FORMAT,
-  readFormat,
-  writeFormat,
-  removeLeftovers,
-  storeFolder,
-  syncDirectoryEntries,
-  type DataFolder,
-} from "../data-folder.ts";
+import type { DataFolder } from "../data-folder.ts";
 import { EMPTY_ORIGIN, type DataOrigin } from "../safeguards/data-origin.ts";
 import { makeDurableFolder } from "../../files/durable-folder.ts";
 import {

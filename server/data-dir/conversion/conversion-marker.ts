@@ -1,6 +1,7 @@
 import type { Index } from "../../base/ids.ts";
 import type { Disk } from "../../ports/disk.ts";
-import { DataFolderError, NewerFormatError, type DataFolder } from "../data-folder.ts";
+import { DataFolderError, NewerFormatError } from "../data-folder-error.ts";
+import type { DataFolder } from "../data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 import { conversionMarkerPath, hasConversionMarker } from "../safeguards/etcd-guard.ts";
 

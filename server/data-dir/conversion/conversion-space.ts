@@ -1,6 +1,7 @@
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
 import type { ShortLog } from "../../wal/log-tail.ts";
-import { DataFolderError, type DataFolder } from "../data-folder.ts";
+import { DataFolderError } from "../data-folder-error.ts";
+import type { DataFolder } from "../data-folder.ts";
 import { logBytes } from "./continued-log.ts";
 
 const MIB = 1024 * 1024;

@@ -1,5 +1,7 @@
 import { StateMachine } from "../../apply/state-machine.ts";
 import type { Store } from "../../backend/store.ts";
+import { DataFolderError } from "../data-folder-error.ts";
+import { checkDataFolder } from "../prepare-data-folder.ts";
 import { EntryApplier, MACHINE_OPTIONS } from "../stopped-member/entry-applier.ts";
 import { isUndecodable } from "../../proto/entry-request.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
@@ -9,7 +11,7 @@ import { confChangeOfEntry } from "../../raft/conf-change.ts";
 import { readLogTail, type ShortLog } from "../../wal/log-tail.ts";
 import { SEGMENT_BYTES } from "../../wal/wal.ts";
 import { EMPTY_CONF_STATE } from "../bootstrap/first-start.ts";
-import { checkDataFolder, DataFolderError, type DataFolder } from "../data-folder.ts";
+import type { DataFolder } from "../data-folder.ts";
 import type { OpenStore } from "../recovered.ts";
 import { checkLogPositions, type FoundLog, type FoundStore } from "../safeguards/data-verdict.ts";
 import { hasDivergenceMarker } from "../safeguards/divergence-marker.ts";

@@ -1,7 +1,8 @@
 import { WireError } from "../../proto/wire-error.ts";
 import { SnapshotError } from "../../snapshot/snapshot-error.ts";
 import { WalError } from "../../wal/wal-error.ts";
-import { DataFolderError, type DataFolder } from "../data-folder.ts";
+import { DataFolderError } from "../data-folder-error.ts";
+import type { DataFolder } from "../data-folder.ts";
 
 /** The remedy for a directory of etcd that is damaged. */
 export const ETCD_DAMAGE_ADVICE =

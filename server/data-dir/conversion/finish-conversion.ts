@@ -2,17 +2,12 @@ import { basename, join } from "node:path";
 import type { Disk } from "../../ports/disk.ts";
 import { DiskError, noSpaceError } from "../../ports/disk-error.ts";
 import { snapFileIndex } from "../../snapshot/snap-file.ts";
-import {
-  DataFolderError,
-  isPrepared,
-  storeFolders,
-  syncDirectoryEntries,
-  storeFolder,
-  writeFormat,
-  type DataFolder,
-} from "../data-folder.ts";
+import { DataFolderError } from "../data-folder-error.ts";
+import type { DataFolder } from "../data-folder.ts";
+import { isPrepared, writeFormat } from "../format-file.ts";
 import { ensureEtcdGuard, etcdDatabasePath, hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
 import { readStoreIdentity, writeLogIdentity } from "../safeguards/identity-marker.ts";
+import { storeFolder, storeFolders, syncDirectoryEntries } from "../store/store-folders.ts";
 import { readConversionMarker, removeConversionMarker, type Conversion } from "./conversion-marker.ts";
 import { discardUncommitted, stagedPaths } from "./staged-files.ts";
 import { writeKeptCompatibility } from "./kept-compatibility.ts";

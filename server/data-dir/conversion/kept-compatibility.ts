@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import type { Disk } from "../../ports/disk.ts";
-import { DataFolderError, type DataFolder } from "../data-folder.ts";
+import { DataFolderError } from "../data-folder-error.ts";
+import type { DataFolder } from "../data-folder.ts";
 import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 import { parseObject } from "./conversion-marker.ts";
 import { isCompatibilityName } from "./data-release.ts";

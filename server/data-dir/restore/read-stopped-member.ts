@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
 import type { Store, StoreScan } from "../../backend/store.ts";
+import { checkDataFolder } from "../prepare-data-folder.ts";
 import { findStoppedMember, openStoppedMember, type StoppedMember } from "../stopped-member/stopped-member.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
-import { checkDataFolder, type DataFolder } from "../data-folder.ts";
+import type { DataFolder } from "../data-folder.ts";
 
 /** The number of bytes to read or write at a time. */
 const CHUNK_BYTES = 256 * 1024;

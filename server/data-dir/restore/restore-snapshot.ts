@@ -20,14 +20,8 @@ import { Wal } from "../../wal/wal.ts";
 import { newClusterIdentity, type BootstrapState, type InitialCluster } from "../bootstrap/bootstrap.ts";
 import { dataRelease } from "../conversion/data-release.ts";
 import { writeKeptCompatibility } from "../conversion/kept-compatibility.ts";
-import {
-  dataFolderAt,
-  newestStoreFolder,
-  prepareDataFolder,
-  restoringFolder,
-  storeFolder,
-  type DataFolder,
-} from "../data-folder.ts";
+import { type DataFolder, dataFolderAt, restoringFolder } from "../data-folder.ts";
+import { prepareDataFolder } from "../prepare-data-folder.ts";
 import type { OpenStore } from "../recovered.ts";
 import { isMembershipBucket, OriginHasher, type DataOrigin } from "../safeguards/data-origin.ts";
 import { importDatabase } from "../store/import-database.ts";
@@ -41,6 +35,7 @@ import {
   writeLogIdentity,
   writeStoreIdentity,
 } from "../safeguards/identity-marker.ts";
+import { newestStoreFolder, storeFolder } from "../store/store-folders.ts";
 import { bumpRows, initialPosition, newClusterRows } from "./new-cluster-rows.ts";
 import { downgradeVersionRow, isNewerVersionRow } from "./version-rows.ts";
 import { encodeWalMetadata } from "../wal-survey.ts";

@@ -3,7 +3,7 @@ import { hexId, type Index } from "../../base/ids.ts";
 import type { Random } from "../../base/prng.ts";
 import type { Disk } from "../../ports/disk.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
-import { damagedFolderError, NewerFormatError } from "../data-folder.ts";
+import { damagedFolderError, NewerFormatError } from "../data-folder-error.ts";
 import type { DataOrigin } from "./data-origin.ts";
 import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
 import { parseHexId } from "../permits/permit.ts";

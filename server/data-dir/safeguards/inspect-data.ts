@@ -3,14 +3,11 @@ import type { Disk } from "../../ports/disk.ts";
 import { WireError } from "../../proto/wire-error.ts";
 import { walExists } from "../../wal/wal.ts";
 import { WalError } from "../../wal/wal-error.ts";
-import {
-  checkDataFolder,
-  DataFolderError,
-  parseStoreIndex,
-  isPrepared,
-  newestStoreFolder,
-  type DataFolder,
-} from "../data-folder.ts";
+import { DataFolderError } from "../data-folder-error.ts";
+import type { DataFolder } from "../data-folder.ts";
+import { isPrepared } from "../format-file.ts";
+import { checkDataFolder } from "../prepare-data-folder.ts";
+import { newestStoreFolder, parseStoreIndex } from "../store/store-folders.ts";
 import {
   checkDataIdentity,
   type DataSurvey,

@@ -8,12 +8,14 @@ import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import type { Entry } from "../../proto/raft-message.ts";
 import { replaySegments } from "../../wal/replay.ts";
 import { existingSegments, neededSegments, WalCollector } from "../../wal/wal-contents.ts";
-import { dataFolder, DataFolderError, newestStoreFolder, type DataFolder } from "../data-folder.ts";
+import { DataFolderError } from "../data-folder-error.ts";
+import { dataFolder, type DataFolder } from "../data-folder.ts";
 import { checkLogPositions } from "../safeguards/data-verdict.ts";
 import { hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
 import { readStoreIdentity, separateWalFolder, type StoreIdentity } from "../safeguards/identity-marker.ts";
 import { inspectData } from "../safeguards/inspect-data.ts";
 import { loadStore } from "../store/load-store.ts";
+import { newestStoreFolder } from "../store/store-folders.ts";
 import { EntryApplier, MACHINE_OPTIONS } from "./entry-applier.ts";
 
 /** The files of a member that is not running. A restore, a backup, a promotion and a salvage only read them. */

@@ -1,10 +1,11 @@
 import { assert } from "../../base/assert.ts";
 import { messageOf } from "../../base/message-of.ts";
 import { hexId, NO_NODE } from "../../base/ids.ts";
+import { DATA_FORMAT } from "../../data-dir/format-file.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
-import { dataFolder, DATA_FORMAT, type DataFolder } from "../../data-dir/data-folder.ts";
+import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
 import { makeDurableFolder } from "../../files/durable-folder.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile, StartedOwner } from "../../data-dir/permits/owner-file.ts";

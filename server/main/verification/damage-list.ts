@@ -1,5 +1,11 @@
+import type { Revision } from "../../base/ids.ts";
+import type { Replica } from "../../data-dir/replica.ts";
+import { withKey } from "../../data-dir/verify-data.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Damage } from "../../ports/damage-error.ts";
+import type { DiskError } from "../../ports/disk-error.ts";
 import type { Logger } from "../../ports/logger.ts";
+import { nextIteration } from "../../ports/pause.ts";
 
 /** The most files that are listed. More would not change what an administrator has to do. */
 const MAX_FILES = 16;
@@ -15,11 +21,22 @@ const ADVICE =
  */
 export class DamageList {
   readonly #logger: Logger;
+  readonly #clock: Clock;
   readonly #byFile = new Map<string, Damage>();
   readonly #foundInPass = new Set<string>();
+  /** The files whose findings wait for their keys. */
+  readonly #awaitingKey = new Set<string>();
+  /** The files whose failed reads have been logged in this pass. */
+  readonly #failedReads = new Set<string>();
+  #lastDamagedRevision: Revision = 0;
 
-  constructor(logger: Logger) {
+  constructor(logger: Logger, clock: Clock) {
     this.#logger = logger;
+    this.#clock = clock;
+  }
+
+  get lastDamagedRevision(): Revision {
+    return this.#lastDamagedRevision;
   }
 
   get all(): readonly Damage[] {
@@ -31,31 +48,63 @@ export class DamageList {
     return this.#foundInPass.size > 0;
   }
 
-  /** Checks whether `add` would report this damage. A finding that names a record replaces one that does not. */
-  isNew({ file, revision }: Damage): boolean {
-    const known = this.#byFile.get(file);
-    if (!known) return this.#byFile.size < MAX_FILES;
-    return !this.#foundInPass.has(file) || (known.revision === undefined && revision !== undefined);
-  }
-
   add(damage: Damage): void {
-    if (!this.isNew(damage)) return;
+    if (!this.#isNew(damage)) return;
     const { file, reason, key, revision } = damage;
     this.#foundInPass.add(file);
     this.#byFile.set(file, damage);
     this.#logger.error("found damaged data", { file, reason, key, revision, advice: ADVICE });
   }
 
+  /** Looks up the key of a new finding, and then adds it. Returns whether it was new. */
+  async addWithKey(replica: Replica, damage: Damage): Promise<boolean> {
+    const isNew = this.#isNew(damage) && !this.#awaitingKey.has(damage.file);
+    if (isNew || damage.revision !== undefined) this.noteRevision(replica, damage);
+    if (!isNew) return false;
+    // A record without a checksum may have reached the cache before its damage was found.
+    if (replica.store.hasUncheckedRows?.() === true) replica.machine.mvcc.clearCache();
+    this.#awaitingKey.add(damage.file);
+    const search = withKey(damage, replica);
+    let step = search.next();
+    for (; !step.done; step = search.next()) await nextIteration(this.#clock);
+    this.#awaitingKey.delete(damage.file);
+    this.add(step.value);
+    return true;
+  }
+
+  /** Records a failed read that does not prove damage. */
+  addFailedRead(replica: Replica, error: DiskError): void {
+    this.noteRevision(replica, {});
+    if (this.#failedReads.has(error.path)) return;
+    this.#failedReads.add(error.path);
+    this.#logger.error("failed to read stored data; check the disk", { error: error.message });
+  }
+
+  /** Damage that names no record may affect any that exists now. */
+  noteRevision({ machine }: Replica, { revision = machine.mvcc.currentRevision }: Pick<Damage, "revision">): void {
+    this.#lastDamagedRevision = Math.max(this.#lastDamagedRevision, revision);
+  }
+
   beginPass(): void {
+    this.#failedReads.clear();
     this.#foundInPass.clear();
   }
 
   finishPass(): void {
     for (const file of this.#byFile.keys()) if (!this.#foundInPass.has(file)) this.#byFile.delete(file);
+    if (this.#byFile.size + this.#failedReads.size === 0) this.#lastDamagedRevision = 0;
   }
 
   clear(): void {
     this.#byFile.clear();
     this.#foundInPass.clear();
+    this.#lastDamagedRevision = 0;
+  }
+
+  /** Checks whether `add` would report this damage. A finding that names a record replaces one that does not. */
+  #isNew({ file, revision }: Damage): boolean {
+    const known = this.#byFile.get(file);
+    if (!known) return this.#byFile.size < MAX_FILES;
+    return !this.#foundInPass.has(file) || (known.revision === undefined && revision !== undefined);
   }
 }

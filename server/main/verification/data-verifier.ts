@@ -12,9 +12,8 @@ import type { DiskError } from "../../ports/disk-error.ts";
 import type { KnownDamage } from "../../ports/known-damage.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Metrics } from "../../ports/metrics.ts";
-import { nextIteration } from "../../ports/pause.ts";
 import { DamageList } from "./damage-list.ts";
-import { fileVersion } from "./file-version.ts";
+import { onFileChange } from "./on-file-change.ts";
 import { VerificationFile } from "./verification-file.ts";
 import { WalWatch } from "./wal-watch.ts";
 
@@ -64,21 +63,16 @@ export class DataVerifier implements KnownDamage {
   #generation = 0;
   #wake: () => void = () => undefined;
   readonly #walWatch: WalWatch;
-  #lostFilesTimer: Timer | undefined;
+  #fileWatch: Timer | undefined;
   #startedMs = 0;
   #savedMs = 0;
   #verifiedBytes = 0;
   #passes = 0;
   #hasLostFiles = false;
-  #lastDamagedRevision: Revision = 0;
-  /** The files whose findings wait for their keys. */
-  readonly #reporting = new Set<string>();
-  /** The files whose failed reads have been logged in this pass. */
-  readonly #failedReads = new Set<string>();
 
   constructor(options: DataVerifierOptions) {
     this.#options = options;
-    this.#found = new DamageList(options.logger);
+    this.#found = new DamageList(options.logger, options.clock);
     this.#walWatch = new WalWatch(options.folder.wal);
   }
 
@@ -88,7 +82,7 @@ export class DataVerifier implements KnownDamage {
   }
 
   get lastDamagedRevision(): Revision {
-    return this.#lastDamagedRevision;
+    return this.#found.lastDamagedRevision;
   }
 
   get requested(): RequestedPass | undefined {
@@ -116,7 +110,7 @@ export class DataVerifier implements KnownDamage {
     this.#startedMs = this.#savedMs = clock.monotonicMs();
     const saved = await this.#file(replica).read();
     for (const damage of saved.damage) {
-      this.#noteRevision(replica, damage);
+      this.#found.noteRevision(replica, damage);
       this.#found.add(damage);
     }
     // An administrator may have repaired the files, so a complete pass checks the earlier findings.
@@ -128,7 +122,7 @@ export class DataVerifier implements KnownDamage {
   /** Call it before the store closes. */
   stop(): void {
     this.#replica = undefined;
-    this.#lostFilesTimer?.cancel();
+    this.#fileWatch?.cancel();
     this.#interrupt();
   }
 
@@ -160,25 +154,18 @@ export class DataVerifier implements KnownDamage {
     if (!replica || !error.path.startsWith(replica.storeFolder)) return;
     this.#followStore(replica);
     const damage = damageOf(error);
-    if (damage) return void this.#report(replica, [damage]);
-    this.#noteRevision(replica, {});
-    if (this.#failedReads.has(error.path)) return;
-    this.#failedReads.add(error.path);
-    this.#options.logger.error("failed to read stored data; check the disk", { error: error.message });
+    if (damage) void this.#report(replica, [damage]);
+    else this.#found.addFailedRead(replica, error);
   }
 
   /** Reports the damage that keeps the member from starting, until its file changes. */
   async reportRefusal(damage: Damage): Promise<void> {
     const { clock, logger } = this.#options;
-    const before = await fileVersion(damage.file);
-    this.#found.add(damage);
-    const check = async (): Promise<void> => {
-      if ((await fileVersion(damage.file)) === before)
-        return void (this.#lostFilesTimer = clock.after(LOST_FILES_INTERVAL_MS, () => void check()));
+    this.#fileWatch = await onFileChange(clock, damage.file, () => {
       this.#found.clear();
       logger.warn("the damaged file has changed; restart the member to check it again", { file: damage.file });
-    };
-    await check();
+    });
+    this.#found.add(damage);
   }
 
   /** Returns the error with which the process exits. If it proves damage, this adds the key and saves the finding. */
@@ -230,7 +217,6 @@ export class DataVerifier implements KnownDamage {
       resumedMs = clock.monotonicMs();
     };
     this.#found.beginPass();
-    this.#failedReads.clear();
     await verifyData({ disk: nodeDisk, folder, replica, from: this.#position, onStep });
     await this.#findLostFiles(replica);
   }
@@ -245,25 +231,7 @@ export class DataVerifier implements KnownDamage {
   }
 
   async #report(replica: Replica, findings: readonly Damage[]): Promise<void> {
-    for (const damage of findings) {
-      const isNew = this.#found.isNew(damage) && !this.#reporting.has(damage.file);
-      if (isNew || damage.revision !== undefined) this.#noteRevision(replica, damage);
-      if (!isNew) continue;
-      // A record without a checksum may have reached the cache before its damage was found.
-      if (replica.store.hasUncheckedRows?.() === true) replica.machine.mvcc.clearCache();
-      this.#reporting.add(damage.file);
-      const search = withKey(damage, replica);
-      let step = search.next();
-      for (; !step.done; step = search.next()) await nextIteration(this.#options.clock);
-      this.#reporting.delete(damage.file);
-      this.#found.add(step.value);
-      await this.#save(replica);
-    }
-  }
-
-  /** Damage that names no record may affect any that exists now. */
-  #noteRevision({ machine }: Replica, { revision = machine.mvcc.currentRevision }: Pick<Damage, "revision">): void {
-    this.#lastDamagedRevision = Math.max(this.#lastDamagedRevision, revision);
+    for (const damage of findings) if (await this.#found.addWithKey(replica, damage)) await this.#save(replica);
   }
 
   #finishPass(failure: string | undefined): void {
@@ -271,7 +239,6 @@ export class DataVerifier implements KnownDamage {
     if (failure === undefined) {
       this.#passes++;
       this.#found.finishPass();
-      if (this.damage.length + this.#failedReads.size === 0) this.#lastDamagedRevision = 0;
     } else this.#options.logger.warn("failed to verify the stored data", { error: failure });
     if (this.#requested?.state !== "Running") return;
     if (this.#found.isConfirmed) this.#requested = { ...this.#requested, state: "Damaged" };
@@ -284,7 +251,6 @@ export class DataVerifier implements KnownDamage {
     if (replica.storeFolder === this.#storeFolder) return;
     this.#storeFolder = replica.storeFolder;
     this.#found.clear();
-    this.#lastDamagedRevision = 0;
     this.#interrupt();
   }
 
@@ -292,7 +258,7 @@ export class DataVerifier implements KnownDamage {
     // A pass reports the errors that are not damage.
     await this.#findLostFiles(replica).catch(() => undefined);
     if (this.#replica !== replica) return;
-    this.#lostFilesTimer = this.#options.clock.after(LOST_FILES_INTERVAL_MS, () => void this.#watchFiles(replica));
+    this.#fileWatch = this.#options.clock.after(LOST_FILES_INTERVAL_MS, () => void this.#watchFiles(replica));
   }
 
   async #findLostFiles(replica: Replica): Promise<void> {

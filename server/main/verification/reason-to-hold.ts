@@ -1,6 +1,8 @@
 import { join } from "node:path";
 import { recheckFindings } from "../../backend/damaged-rows.ts";
-import { newestStoreFolder, readFormat, type DataFolder } from "../../data-dir/data-folder.ts";
+import type { DataFolder } from "../../data-dir/data-folder.ts";
+import { readFormat } from "../../data-dir/format-file.ts";
+import { newestStoreFolder } from "../../data-dir/store/store-folders.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { openDiskStore } from "../../host/store/open-store.ts";
 import { damageOf, type Damage } from "../../ports/damage-error.ts";

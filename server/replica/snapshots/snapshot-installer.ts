@@ -6,13 +6,14 @@ import { StateMachine, type StateMachineOptions } from "../../apply/state-machin
 import { META } from "../../backend/buckets.ts";
 import type { Store } from "../../backend/store.ts";
 import { readUint64 } from "../../backend/uint64.ts";
+import { storeFolder } from "../../data-dir/store/store-folders.ts";
 import type { Disk } from "../../ports/disk.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import type { ReceivedSnapshot } from "../../ports/log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import type { Snapshot } from "../../proto/raft-message.ts";
-import { storeFolder, type DataFolder } from "../../data-dir/data-folder.ts";
+import type { DataFolder } from "../../data-dir/data-folder.ts";
 import { warnOfUnreadableNames } from "../../data-dir/store/warn-of-unreadable-names.ts";
 import type { RowBatches } from "../../snapshot/database-stream.ts";
 import { incomingDatabase, type IncomingDatabase } from "../../snapshot/incoming-database.ts";

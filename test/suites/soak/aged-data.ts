@@ -1,10 +1,11 @@
 import { join } from "node:path";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { newClusterIdentity } from "../../../server/data-dir/bootstrap/bootstrap.ts";
-import { dataFolder, storeFolder } from "../../../server/data-dir/data-folder.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { initialPosition } from "../../../server/data-dir/restore/new-cluster-rows.ts";
 import { restoreRows } from "../../../server/data-dir/restore/restore-snapshot.ts";
 import { positionRows } from "../../../server/data-dir/store/import-database.ts";
+import { storeFolder } from "../../../server/data-dir/store/store-folders.ts";
 import { encodeWalMetadata } from "../../../server/data-dir/wal-survey.ts";
 import { cryptoRandom } from "../../../server/host/crypto-random.ts";
 import { nodeDisk as disk } from "../../../server/host/disk/node-disk.ts";

@@ -1,6 +1,7 @@
 import { basename, join } from "node:path";
 import { must } from "../../../server/base/assert.ts";
-import { newestStoreFolder, type DataFolder } from "../../../server/data-dir/data-folder.ts";
+import type { DataFolder } from "../../../server/data-dir/data-folder.ts";
+import { newestStoreFolder } from "../../../server/data-dir/store/store-folders.ts";
 import { writeDurableFile } from "../../../server/files/durable-file.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
 

@@ -4,7 +4,8 @@ import { convertFromEtcd } from "../../../server/data-dir/conversion/convert-fro
 import { convertToEtcd } from "../../../server/data-dir/conversion/convert-to-etcd.ts";
 import { removeStagedStore, stagedPaths } from "../../../server/data-dir/conversion/staged-files.ts";
 import { withConversionLock } from "../../../server/data-dir/conversion/with-conversion-lock.ts";
-import { dataFolder, storeFolder } from "../../../server/data-dir/data-folder.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
+import { storeFolder } from "../../../server/data-dir/store/store-folders.ts";
 import { writeDurableFile } from "../../../server/files/durable-file.ts";
 import { makeDurableFolder } from "../../../server/files/durable-folder.ts";
 import { discardData } from "../../../server/data-dir/permits/volume-files.ts";

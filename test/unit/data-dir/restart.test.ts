@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../../server/backend/buckets.ts";
 import { uint64Bytes } from "../../../server/backend/uint64.ts";
-import { storeFolder } from "../../../server/data-dir/data-folder.ts";
+import { storeFolder } from "../../../server/data-dir/store/store-folders.ts";
 import { writeDurableFile } from "../../../server/files/durable-file.ts";
 import { EMPTY_ORIGIN } from "../../../server/data-dir/safeguards/data-origin.ts";
 import {

@@ -1,8 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import { CLUSTER, META } from "../../../../server/backend/buckets.ts";
-import { checkDataFolder, dataFolder } from "../../../../server/data-dir/data-folder.ts";
+import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
 import { readKeptCompatibility } from "../../../../server/data-dir/conversion/kept-compatibility.ts";
+import { checkDataFolder } from "../../../../server/data-dir/prepare-data-folder.ts";
 import {
   checkRestoreTarget,
   restoreRows,

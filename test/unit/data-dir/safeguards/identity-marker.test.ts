@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { NewerFormatError } from "../../../../server/data-dir/data-folder.ts";
+import { NewerFormatError } from "../../../../server/data-dir/data-folder-error.ts";
 import { writeDurableFile } from "../../../../server/files/durable-file.ts";
 import { readStoreIdentity } from "../../../../server/data-dir/safeguards/identity-marker.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";

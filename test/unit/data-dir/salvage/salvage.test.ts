@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { bucketKey, bucketRange, KEY_PREFIX, META } from "../../../../server/backend/buckets.ts";
+import { storeFolder } from "../../../../server/data-dir/store/store-folders.ts";
 import { writeDurableFile } from "../../../../server/files/durable-file.ts";
-import { storeFolder } from "../../../../server/data-dir/data-folder.ts";
 import { EMPTY_ORIGIN } from "../../../../server/data-dir/safeguards/data-origin.ts";
 import { readStoreIdentity, writeLogIdentity } from "../../../../server/data-dir/safeguards/identity-marker.ts";
 import { DamageError } from "../../../../server/ports/damage-error.ts";

@@ -1,7 +1,8 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
+import { prepareDataFolder } from "../../../../server/data-dir/prepare-data-folder.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import type { Store } from "../../../../server/backend/store.ts";
-import { dataFolder, prepareDataFolder } from "../../../../server/data-dir/data-folder.ts";
+import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
 import { Pins } from "../../../../server/base/pins.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { NodeStats } from "../../../../server/replica/node-stats.ts";
