@@ -7,7 +7,7 @@ import {
   type ChannelOptions,
 } from "@grpc/grpc-js";
 import { after } from "../timers/after.ts";
-import { patchedUserAgent } from "./patched-user-agent.ts";
+import { patchSessions } from "./patch-sessions.ts";
 
 /** How long a channel may try to connect before it starts again on a new connection. */
 const MAX_CONNECT_MS = 10_000;
@@ -25,7 +25,7 @@ export function redialingClient(
   // The shared pool would give the hanging connection to the next channel.
   const channelOptions = {
     ...options,
-    "grpc.primary_user_agent": patchedUserAgent(),
+    "grpc.primary_user_agent": patchSessions(),
     "grpc.use_local_subchannel_pool": 1,
   };
   const open = (): Channel => new Channel(target, credentials, channelOptions);

@@ -11,7 +11,7 @@ import type { GrpcServerOptions } from "./grpc-server-options.ts";
 import { Http2Session } from "./http2-session.ts";
 import { PlainExchange } from "./plain-exchange.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
-import type { SocketAccounts } from "./socket-accounts.ts";
+import type { SocketAccounts } from "./listener/socket-accounts.ts";
 import { StreamingCall } from "./streaming-call.ts";
 import { UnaryCall } from "./unary-call.ts";
 

@@ -3,7 +3,7 @@ import type { ClientGuard } from "../ports/client-guard.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import type { Code } from "../rpc/status.ts";
-import type { SocketAccounts } from "./socket-accounts.ts";
+import type { SocketAccounts } from "./listener/socket-accounts.ts";
 
 /** The limits and callbacks of a gRPC server. */
 export interface GrpcServerOptions {

@@ -6,7 +6,7 @@ import { after, every, type RunningTimer } from "../timers/after.ts";
 import { CallTable } from "./call-request.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 import type { GrpcServerOptions } from "./grpc-server-options.ts";
-import { SocketAccounts } from "./socket-accounts.ts";
+import { SocketAccounts } from "./listener/socket-accounts.ts";
 
 /** Go's DefaultMaxHeaderBytes, which applies to etcd's client port with TLS. */
 const MAX_HEADER_LIST_BYTES = 1024 * 1024;

@@ -14,7 +14,7 @@ import { CONNECTION_INPUT_MS, NEW_CONNECTION_TURNS } from "../scheduling/limits.
 import type { WritingConnection } from "../scheduling/output-scheduler.ts";
 import { after } from "../timers/after.ts";
 import { PREFIX_BYTES } from "./message-reader.ts";
-import type { SocketAccounts } from "./socket-accounts.ts";
+import type { SocketAccounts } from "./listener/socket-accounts.ts";
 
 /**
  * The maximum number of requests, or parts of requests, that one connection processes before it yields to other

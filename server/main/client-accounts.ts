@@ -1,4 +1,4 @@
-import { SocketAccounts } from "../grpc/socket-accounts.ts";
+import { SocketAccounts } from "../grpc/listener/socket-accounts.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { ClientMemory } from "../memory/client-memory.ts";
 import { memoryLimits } from "../memory/limits.ts";

@@ -1,4 +1,4 @@
-import { patchedUserAgent } from "../client/patched-user-agent.ts";
+import { patchSessions } from "../client/patch-sessions.ts";
 import type { Config } from "../config/config.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Tracer } from "../ports/tracer.ts";
@@ -10,7 +10,7 @@ import type { Tracer } from "../ports/tracer.ts";
 export async function createTracer({ tracing }: Config, logger: Logger): Promise<Tracer | undefined> {
   if (!tracing) return undefined;
   const { otlpTracer } = await import("../observability/otlp-tracer.ts");
-  const tracer = otlpTracer({ ...tracing, userAgent: patchedUserAgent() }, logger);
+  const tracer = otlpTracer({ ...tracing, userAgent: patchSessions() }, logger);
   logger.info("distributed tracing setup enabled", { address: tracing.address });
   return tracer;
 }

@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 import type { Worker } from "node:worker_threads";
-import type { Protocol } from "../../grpc/connection-setup.ts";
-import type { Delegation } from "../../grpc/shared-listener.ts";
-import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import type { Protocol } from "../../grpc/listener/connection-setup.ts";
+import type { Delegation } from "../../grpc/listener/shared-listener.ts";
+import type { SocketAccounts } from "../../grpc/listener/socket-accounts.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import type { ProcessGuard } from "../../host/process-guard.ts";
 import type { ServerTls } from "../../host/tls/tls-files.ts";

@@ -1,7 +1,7 @@
 // What the main thread and an I/O thread tell each other about a connection, besides its bytes.
 
 import type { Socket } from "node:net";
-import type { Protocol } from "../../grpc/connection-setup.ts";
+import type { Protocol } from "../../grpc/listener/connection-setup.ts";
 import type { TlsFiles } from "../../host/tls/tls-files.ts";
 import type { TlsMaterial } from "../../host/tls/tls-material.ts";
 import type { LogFields } from "../../ports/logger.ts";

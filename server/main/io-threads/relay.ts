@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { isBorrowedBuffer, releaseBuffer } from "../../base/buffer-pool.ts";
 import { freeNow } from "../../base/free-now.ts";
-import { isSendBufferFull, sentBytes } from "../../grpc/sent-bytes.ts";
+import { isSendBufferFull, sentBytes } from "../../grpc/listener/sent-bytes.ts";
 import { collectYoungAfter } from "../../host/v8/young-collection.ts";
 import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/limits.ts";
 import { after, every, type RunningTimer } from "../../timers/after.ts";

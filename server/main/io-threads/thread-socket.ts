@@ -1,6 +1,6 @@
 import { Socket } from "node:net";
 import { must } from "../../base/assert.ts";
-import type { SocketAccounts } from "../../grpc/socket-accounts.ts";
+import type { SocketAccounts } from "../../grpc/listener/socket-accounts.ts";
 import type { ConnectionAccount } from "../../memory/connection-account.ts";
 import type { RelayedSocket, TlsPeer } from "../../rpc/relayed-socket.ts";
 import type { Channel } from "./channel.ts";

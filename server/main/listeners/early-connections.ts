@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { hasInputEnded } from "../../grpc/input-ended.ts";
+import { hasInputEnded } from "../../grpc/listener/input-ended.ts";
 import { after } from "../../timers/after.ts";
 
 /** How often waiting connections are checked for clients that have disconnected. */

@@ -3,7 +3,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Client, type ChannelCredentials } from "@grpc/grpc-js";
 import { onTestFinished } from "vitest";
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
-import { SharedListener } from "../../../server/grpc/shared-listener.ts";
+import { SharedListener } from "../../../server/grpc/listener/shared-listener.ts";
 import type { ServerTls } from "../../../server/host/tls/tls-files.ts";
 import { Health, HealthCheckRequestSchema, HealthCheckResponseSchema } from "../../../server/proto/gen/health_pb.js";
 import { bindService, type CallContext } from "../../../server/rpc/service.ts";

@@ -17,7 +17,7 @@ import { MessageType, type Message } from "../../../server/proto/raft-message.ts
 import { makeMessage } from "../../../server/raft/make-message.ts";
 import type { PeerTls } from "../../../server/transport/peer-client.ts";
 import { PEER_SERVER_OPTIONS, peerHttpHandler } from "../../../server/transport/peer-http.ts";
-import { guardRequests } from "../../../server/grpc/guarded-requests.ts";
+import { guardRequests } from "../../../server/grpc/http1/guarded-requests.ts";
 import { PeerNetwork } from "../../../server/transport/peer-network.ts";
 import type { PodAddresses } from "../../../server/transport/pod-addresses.ts";
 import { recordingGuard } from "../harness/strict-guard.ts";

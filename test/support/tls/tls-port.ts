@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import type { TlsOptions, TLSSocket } from "node:tls";
 import { onTestFinished } from "vitest";
-import { SharedListener } from "../../../server/grpc/shared-listener.ts";
+import { SharedListener } from "../../../server/grpc/listener/shared-listener.ts";
 import { ServerTls, type TlsConnect, type TlsFiles } from "../../../server/host/tls/tls-files.ts";
-import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
+import { SocketAccounts } from "../../../server/grpc/listener/socket-accounts.ts";
 import { IoThread } from "../../../server/main/io-threads/io-thread.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import { silentLogger } from "../network/peer-member.ts";

@@ -8,8 +8,8 @@ import { equalBytes } from "../../../server/base/bytes.ts";
 import { unknownMethodText } from "../../../server/grpc/call-request.ts";
 import type { GrpcServerOptions } from "../../../server/grpc/grpc-server-options.ts";
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
-import { SharedListener } from "../../../server/grpc/shared-listener.ts";
-import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
+import { SharedListener } from "../../../server/grpc/listener/shared-listener.ts";
+import { SocketAccounts } from "../../../server/grpc/listener/socket-accounts.ts";
 import { decompress } from "../../../server/grpc/decompress.ts";
 import {
   KV,

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { borrowBuffer } from "../../../server/base/buffer-pool.ts";
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
-import { SharedListener } from "../../../server/grpc/shared-listener.ts";
+import { SharedListener } from "../../../server/grpc/listener/shared-listener.ts";
 import { KV, type RangeRequest } from "../../../server/proto/gen/rpc_pb.js";
 import { bindService, type Implementation } from "../../../server/rpc/service.ts";
 import { strictGuard } from "../../support/harness/strict-guard.ts";

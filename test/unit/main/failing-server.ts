@@ -3,8 +3,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { create } from "@bufbuild/protobuf";
 import { handleFailures } from "../../../server/main/fatal.ts";
 import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
-import { guardRequests } from "../../../server/grpc/guarded-requests.ts";
-import { SharedListener } from "../../../server/grpc/shared-listener.ts";
+import { guardRequests } from "../../../server/grpc/http1/guarded-requests.ts";
+import { SharedListener } from "../../../server/grpc/listener/shared-listener.ts";
 import { memberClock, nodeClock } from "../../../server/host/node-clock.ts";
 import { jsonLogger } from "../../../server/observability/json-logger.ts";
 import { Health, HealthCheckResponseSchema } from "../../../server/proto/gen/health_pb.js";

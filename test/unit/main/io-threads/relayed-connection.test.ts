@@ -2,7 +2,7 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { borrowBuffer } from "../../../../server/base/buffer-pool.ts";
-import { SocketAccounts } from "../../../../server/grpc/socket-accounts.ts";
+import { SocketAccounts } from "../../../../server/grpc/listener/socket-accounts.ts";
 import { INPUT_WINDOW, OUTPUT_WINDOW_BYTES } from "../../../../server/main/io-threads/protocol.ts";
 import { Relay } from "../../../../server/main/io-threads/relay.ts";
 import { ThreadSocket } from "../../../../server/main/io-threads/thread-socket.ts";

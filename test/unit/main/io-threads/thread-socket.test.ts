@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SocketAccounts } from "../../../../server/grpc/socket-accounts.ts";
+import { SocketAccounts } from "../../../../server/grpc/listener/socket-accounts.ts";
 import {
   INPUT_CREDIT_STEP,
   INPUT_WINDOW,

@@ -6,7 +6,7 @@ import {
   memberPeerHandler,
   type MemberEndpoints,
 } from "../../../../server/main/pod/member-endpoints.ts";
-import { guardRequests } from "../../../../server/grpc/guarded-requests.ts";
+import { guardRequests } from "../../../../server/grpc/http1/guarded-requests.ts";
 import type { PeerHandler } from "../../../../server/transport/peer-http.ts";
 import { permitJson, type Permit } from "../../../../server/data-dir/permits/permit.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";

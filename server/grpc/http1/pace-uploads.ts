@@ -1,11 +1,11 @@
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { CallAccount } from "../memory/call-account.ts";
-import { MAX_UNDECLARED_BYTES, TINY_REQUEST_BYTES, UNDECLARED_REQUEST_BYTES } from "../memory/limits.ts";
-import type { IncomingRequest } from "../memory/request-reservation.ts";
-import { holdInput } from "./paced-input.ts";
-import { sentBytes } from "./sent-bytes.ts";
-import type { SocketAccounts } from "./socket-accounts.ts";
+import type { CallAccount } from "../../memory/call-account.ts";
+import { MAX_UNDECLARED_BYTES, TINY_REQUEST_BYTES, UNDECLARED_REQUEST_BYTES } from "../../memory/limits.ts";
+import type { IncomingRequest } from "../../memory/request-reservation.ts";
+import { holdInput } from "../listener/paced-input.ts";
+import { sentBytes } from "../listener/sent-bytes.ts";
+import type { SocketAccounts } from "../listener/socket-accounts.ts";
 
 /**
  * Makes large HTTP/1.1 bodies and WebSocket messages wait for the budget for requests. The server does not read a

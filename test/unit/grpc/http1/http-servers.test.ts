@@ -3,11 +3,11 @@ import type { ServerResponse } from "node:http";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import { httpServers } from "../../../server/grpc/http-servers.ts";
-import { SocketAccounts } from "../../../server/grpc/socket-accounts.ts";
-import { ClientMemory } from "../../../server/memory/client-memory.ts";
-import { strictGuard } from "../../support/harness/strict-guard.ts";
-import { ManualClock } from "../../support/time/manual-clock.ts";
+import { httpServers } from "../../../../server/grpc/http1/http-servers.ts";
+import { SocketAccounts } from "../../../../server/grpc/listener/socket-accounts.ts";
+import { ClientMemory } from "../../../../server/memory/client-memory.ts";
+import { strictGuard } from "../../../support/harness/strict-guard.ts";
+import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const HEADER_BYTES = 100_000;
 

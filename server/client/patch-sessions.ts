@@ -14,10 +14,11 @@ const retiredSessions = new WeakSet<Http2Session>();
 let isSubscribed = false;
 
 /**
- * Returns the primary user agent for a channel of grpc-js whose connections must end gracefully: after a GOAWAY, and
- * before their stream IDs run out. grpc-js does not expose its sessions, but Node 22.17 and newer announce each stream.
+ * Makes the HTTP/2 sessions of grpc-js end gracefully: after a GOAWAY, and before their stream IDs run out. Returns the
+ * primary user agent that a channel must have for that. grpc-js does not expose its sessions, but Node 22.17 and newer
+ * announce each stream.
  */
-export function patchedUserAgent(): string {
+export function patchSessions(): string {
   if (!isSubscribed) subscribe("http2.client.stream.created", onStreamCreated);
   isSubscribed = true;
   return USER_AGENT;

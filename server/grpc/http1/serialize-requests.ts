@@ -1,8 +1,8 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { Fifo } from "../base/fifo.ts";
-import { after, type RunningTimer } from "../timers/after.ts";
-import { sentBytes } from "./sent-bytes.ts";
+import { Fifo } from "../../base/fifo.ts";
+import { after, type RunningTimer } from "../../timers/after.ts";
+import { sentBytes } from "../listener/sent-bytes.ts";
 
 /** When this many requests are queued on a connection, the server stops reading from it. */
 const MAX_QUEUED_REQUESTS = 64;

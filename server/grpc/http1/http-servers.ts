@@ -1,15 +1,15 @@
 import { createServer, type RequestListener, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import type { ClientGuard } from "../ports/client-guard.ts";
-import { UNARY_CALL_BYTES } from "../memory/limits.ts";
-import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
-import { GrpcServer } from "./grpc-server.ts";
+import type { ClientGuard } from "../../ports/client-guard.ts";
+import { UNARY_CALL_BYTES } from "../../memory/limits.ts";
+import { estimateHeaderBytes } from "../../rpc/header-bytes.ts";
+import { GrpcServer } from "../grpc-server.ts";
 import { Http1Connections } from "./http1-connections.ts";
 import { serializeRequests, type SerialRequestHandler } from "./serialize-requests.ts";
 import { paceUploads } from "./pace-uploads.ts";
-import { paceInput } from "./paced-input.ts";
+import { paceInput } from "../listener/paced-input.ts";
 import { guardRequests, type HttpResponder } from "./guarded-requests.ts";
-import type { SocketAccounts } from "./socket-accounts.ts";
+import type { SocketAccounts } from "../listener/socket-accounts.ts";
 
 /** Go's DefaultMaxHeaderBytes. */
 const MAX_HEADER_BYTES = 1024 * 1024;
