@@ -36,8 +36,13 @@ export function readyPodsToKeep(
     ({ ready, ordinal }) => ready && desiredReplicas > 0 && ordinal >= ordinalLimit && hasVoter(ordinal),
   );
   const size = voting.length + (isJoining ? 1 : 0);
-  const minAvailable = Math.max(votersToKeep(size), isLeaving ? votersToKeep(size - 1) + 1 : 0) + readyNonVoters.length;
-  return isReplacingVolume ? Math.max(minAvailable, votersToKeep(Math.min(desiredReplicas, size + 1))) : minAvailable;
+  // The leaving voter is ready, so the budget counts it on top of the quorum of the others.
+  const votersForLeave = isLeaving ? votersToKeep(size - 1) + 1 : 0;
+  const votersNeeded = Math.max(votersToKeep(size), votersForLeave);
+  const minAvailable = votersNeeded + readyNonVoters.length;
+  if (!isReplacingVolume) return minAvailable;
+  const sizeWithRemovedMember = Math.min(desiredReplicas, size + 1);
+  return Math.max(minAvailable, votersToKeep(sizeWithRemovedMember));
 }
 
 /**

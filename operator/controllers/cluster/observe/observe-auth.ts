@@ -54,19 +54,12 @@ export async function observeAuth(
   const cached = cache.get(metadata.uid, nowMs);
   // An in-place restore replaces the data, so a result for another cluster ID does not apply.
   const cachedIsEnabled = cached?.clusterId === status?.clusterID ? cached?.isEnabled : undefined;
-  // Disabling TLS requires a fresh result that shows authentication as disabled. A cached "enabled" is sufficient to
-  // keep TLS. The operator does not enable authentication unless TLS is required, so a cached result is sufficient in
-  // that case too, as it is for a standby, which never changes authentication. A new primary needs a fresh one,
-  // because the former primary may have changed it since.
-  const canUseCache = isDisablingTls
-    ? cachedIsEnabled === true && desired !== false
-    : followsPartner(cluster) || (!mayBeStale && (lacksTls || cachedIsEnabled === desired));
+  const canUseCache = isCacheSufficient(cluster, cachedIsEnabled, { isDisablingTls, lacksTls, mayBeStale });
   // A standby that is cut off cannot answer, and each query would delay its failover by a timeout.
   const asked = probes.filter(
     ({ process }) => !followsPartner(cluster) || (process.kind === "Running" && process.healthy),
   );
-  const isEnabled =
-    cachedIsEnabled !== undefined && canUseCache ? cachedIsEnabled : await queryAuthEnabled(clients, asked);
+  const isEnabled = canUseCache ? cachedIsEnabled : await queryAuthEnabled(clients, asked);
   if (isEnabled !== undefined && isEnabled !== cachedIsEnabled)
     cache.set(metadata.uid, { isEnabled, clusterId: status?.clusterID }, nowMs);
   const isConfirmed = isEnabled === desired && !followsPartner(cluster) && status?.clusterID !== undefined;
@@ -91,6 +84,25 @@ export async function observeAuth(
 export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined): EtcdCluster {
   if (auth?.isEnabled === undefined) return cluster;
   return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isEnabled } } };
+}
+
+/** Checks whether the cached result may stand in for a query. */
+function isCacheSufficient(
+  cluster: EtcdCluster,
+  cachedIsEnabled: boolean | undefined,
+  { isDisablingTls, lacksTls, mayBeStale }: Readonly<Record<"isDisablingTls" | "lacksTls" | "mayBeStale", boolean>>,
+): boolean {
+  if (cachedIsEnabled === undefined) return false;
+  const desired = cluster.spec.auth?.enabled;
+  // A cached "enabled" keeps TLS, but only a fresh "disabled" may turn it off.
+  if (isDisablingTls) return cachedIsEnabled && desired !== false;
+  // A standby never changes authentication.
+  if (followsPartner(cluster)) return true;
+  // The former primary may have changed it since the query.
+  if (mayBeStale) return false;
+  // The operator does not enable authentication unless TLS is required.
+  if (lacksTls) return true;
+  return cachedIsEnabled === desired;
 }
 
 /** A site that adopts volumes has lost the status that would tell. One without data may become the first primary. */
