@@ -46,25 +46,13 @@ export function chooseSurvivor(
   const condition = findCondition(status?.conditions, "RecoveryPossible");
   if (condition?.status !== "True")
     throw new PluginError(`cannot recover ${name}: ${condition?.message ?? "the operator has not seen it yet"}`);
-  const ranked = (status?.members ?? [])
+  const survivors = (status?.members ?? [])
     .flatMap(({ name: member, survivor }) =>
       survivor ? [{ member, description: survivor.message, rank: survivor.rank }] : [],
     )
     .toSorted((a, b) => a.rank - b.rank);
-  const survivors = ranked.length > 0 ? ranked : survivorsInMessage(condition.message);
   const chosen = survivors.find(({ member }) => member === (requestedMember ?? member));
   if (chosen) return chosen;
   const names = survivors.map(({ member }) => member).join(", ");
   throw new PluginError(`${requestedMember ?? "it"} is not a survivor: set --member to one of ${names}`);
-}
-
-/**
- * The fallback for an operator or a CRD that predates `status.members[].survivor`. The message of RecoveryPossible has
- * one sentence for each survivor, with the best candidate first.
- */
-function survivorsInMessage(message: string): readonly Survivor[] {
-  return message.split(". ").flatMap((description) => {
-    const member = /^(\S+) has revision /.exec(description)?.[1];
-    return member === undefined ? [] : [{ member, description }];
-  });
 }

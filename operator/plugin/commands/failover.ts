@@ -3,7 +3,7 @@ import { ConnectionError, UnknownContextError } from "../../kube/connection.ts";
 import { KubeError } from "../../kube/kube-error.ts";
 import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { admittedPartner, followsPartner } from "../../types/cluster/partner-state.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
 import { addChangeFlags, confirm, makeChange, type Change } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
@@ -47,7 +47,7 @@ export function addFailover(program: Command, open: OpenSession): void {
   addChangeFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();
     const cluster = await session.cluster(name);
-    if (!cluster.spec.partner) throw new PluginError(`${name} has no partner: see docs/operator/standby.md`);
+    if (!admittedPartner(cluster)) throw new PluginError(`${name} has no partner: see docs/operator/standby.md`);
     const old = await findOldSite(open, cluster, flags);
     await (followsPartner(cluster) ? failOver : fenceAfterwards)({ session, cluster }, old, flags);
   });
@@ -184,6 +184,7 @@ function printNext(site: Site, old: OldSite, flags: Flags): void {
   const { session, cluster } = site;
   const kept = findCondition(cluster.status?.conditions, "VolumesKept");
   if (kept) session.printNote(kept.message);
+  if (!cluster.spec.partner) return;
   if (typeof old === "string") session.printNote(laterFence(site, flags));
   session.printNote(rejoinAdvice(site, flags));
 }

@@ -1,6 +1,6 @@
 import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { admittedPartner, followsPartner } from "../../types/cluster/partner-state.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { Session } from "../session.ts";
 import type { PartnerFlags, Site } from "./partner-site.ts";
@@ -67,8 +67,8 @@ export function rejoinAdvice({ session, cluster }: Site, flags: Flags): string {
 }
 
 /** Returns the name of the other site's EtcdCluster. */
-export function partnerName({ spec }: EtcdCluster): string {
-  return spec.partner?.name ?? "";
+export function partnerName(cluster: EtcdCluster): string {
+  return admittedPartner(cluster)?.name ?? "";
 }
 
 /** Returns the flags that select a session's context and namespace, with a leading space. */

@@ -91,7 +91,7 @@ async function failOver(two) {
   await two.sites.east.kubectl("wait", "etcdcluster/east", "--for=condition=Paused", "--timeout=1m");
   await two.sites.east.kubectl("scale", "statefulset/east", "--replicas=0");
   await two.waitForReason("west", "RecoveryPossible", "SurvivorFound");
-  const { stdout, stderr } = await two.shell("kubectl kvorum recover west --timeout 5m");
+  const { stdout, stderr } = await two.shell("kubectl kvorum failover west --timeout 5m");
   two.test.check(stderr.includes("but authentication is on"), "the command says that spec.auth differs");
   two.test.check(stdout.includes("AuthStale"), `its result says so too\n${stderr}${stdout}`);
   await two.waitForReason("west", "Ready", "AuthStale");

@@ -449,12 +449,16 @@ describe("switchover", () => {
   });
 });
 
+const survivorRow = (name, rank, message) => ({ name, phase: "Running", survivor: { rank, message } });
+
 describe("recover", () => {
-  const message =
-    "x-2 has revision 9, term 2; later revisions would be lost. x-1 has revision 8, term 2. If the other members cannot return";
   const quorumLostStatus = {
     quorumLostAt: "2026-01-01T00:00:00Z",
-    conditions: [{ type: "RecoveryPossible", status: "True", message }],
+    conditions: [{ type: "RecoveryPossible", status: "True", message: "set spec.recovery" }],
+    members: [
+      survivorRow("x-1", 2, "x-1 has revision 8, term 2"),
+      survivorRow("x-2", 1, "x-2 has revision 9, term 2; later revisions would be lost"),
+    ],
   };
 
   test.each([
@@ -465,10 +469,6 @@ describe("recover", () => {
         ...status,
         conditions: status.conditions.map((condition) => ({ ...condition, message: "x-0 has revision 1" })),
       }),
-    ],
-    [
-      "pruned by an older CRD",
-      (status) => ({ ...status, members: status.members.map((row) => ({ ...row, survivor: undefined })) }),
     ],
   ])("selects the most advanced survivor from the planner's status, %s", async (_title, change) => {
     objects.setStatus("clusters", "x", change(plannedStatus()));
@@ -481,7 +481,7 @@ describe("recover", () => {
     ]);
   });
 
-  test("selects the best survivor in an older operator's message, identifies the outage, and counts a repeat as a new attempt", async () => {
+  test("selects the best survivor, identifies the outage, and counts a repeat as a new attempt", async () => {
     objects.setStatus("clusters", "x", quorumLostStatus);
     expect((await run("recover x -y --no-wait")).stderr).toContain(
       "x-2 has revision 9, term 2; later revisions would be lost",
@@ -780,8 +780,9 @@ describe("a command stops waiting when its change is withdrawn or replaced", () 
     objects.create("claims", { kind: "PersistentVolumeClaim", metadata: { name: "data-x-0", labels } });
     objects.create("pods", { kind: "Pod", metadata: { name: "x-0", labels } });
     objects.create("statefulSets", { kind: "StatefulSet", metadata: { name: "x" }, spec: { template: {} } });
-    const conditions = [{ type: "RecoveryPossible", status: "True", message: "x-0 has revision 9, term 2" }];
-    objects.setStatus("clusters", "x", { quorumLostAt: "2026-01-01T00:00:00Z", conditions });
+    const conditions = [{ type: "RecoveryPossible", status: "True", message: "set spec.recovery" }];
+    const members = [{ name: "x-0", survivor: { rank: 1, message: "x-0 has revision 9, term 2" } }];
+    objects.setStatus("clusters", "x", { quorumLostAt: "2026-01-01T00:00:00Z", conditions, members });
     // The first read after the command's writes finds the change withdrawn.
     let isWithdrawn = false;
     kube.fail(({ verb }) => {

@@ -8,7 +8,7 @@ const CUT_OFF = [
   condition("RecoveryPossible", "True", "SurvivorFound"),
   condition("StandbyInSync", "False", "PartnerUnreachable"),
 ];
-const RECOVER = "recover west -y --timeout 1ms";
+const FAILOVER = "failover west -y --timeout 1ms";
 
 function loseQuorum(role, conditions = CUT_OFF, spec = {}) {
   const members = [{ name: "west-0", phase: "Running", healthy: false, survivor: { rank: 1, message: "has 9" } }];
@@ -26,17 +26,35 @@ const replace = () => {
   promote(SERVING, 10);
 };
 
+test.each([
+  ["Standby", ""],
+  ["Standby", " --store s"],
+  ["Switching", ""],
+])("recover refuses the role %s%s, and names failover", async (role, flags) => {
+  loseQuorum(role);
+  west.objects.create("stores", etcdBackupStore(BUCKET));
+  const { code, stderr } = await run(`recover west -y --no-wait${flags}`);
+  expect([code, west.writes]).toEqual([1, []]);
+  expect(stderr).toContain('run "kubectl kvorum failover west -n ns --partner-context OLD_CONTEXT"');
+});
+
 describe("the request of a failover", () => {
+  test("needs no spec.partner in a site that is still a standby", async () => {
+    loseQuorum("Standby", CUT_OFF, { partner: undefined });
+    expect((await run("failover west -y --no-wait")).code).toBe(0);
+    expect(west.cluster.spec.recovery.member).toBe("west-0");
+  });
+
   test.each(["Standby", "Switching"])("names no store for the role %s, although an earlier one did", async (role) => {
     loseQuorum(role, CUT_OFF, { recovery: { member: "west-1", quorumLostAt, storeRef: { name: "s" }, attempt: 1 } });
-    expect((await run("recover west -y --no-wait")).code).toBe(0);
+    expect((await run("failover west -y --no-wait")).code).toBe(0);
     expect(west.cluster.spec.recovery).toEqual({ member: "west-0", quorumLostAt, attempt: 2 });
   });
 
   test("names the store of --store", async () => {
     loseQuorum("Standby");
     west.objects.create("stores", etcdBackupStore(BUCKET));
-    await run("recover west -y --no-wait --store s");
+    await run("failover west -y --no-wait --store s");
     expect(west.cluster.spec.recovery.storeRef).toEqual({ name: "s" });
   });
 
@@ -45,17 +63,17 @@ describe("the request of a failover", () => {
       ...CUT_OFF,
       condition("FailoverPossible", "False", "FailoverImpeded", "west-0 is over its quota"),
     ]);
-    expect((await run("recover west")).stderr).toMatch(/FailoverPossible is False: west-0 is over[^]*Continue\?/);
+    expect((await run("failover west")).stderr).toMatch(/FailoverPossible is False: west-0 is over[^]*Continue\?/);
   });
 
   test("has a field manager that Flux leaves alone", async () => {
     loseQuorum("Standby");
-    await run("recover west -y --no-wait");
+    await run("failover west -y --no-wait");
     expect(west.writes.map(({ query }) => query.get("fieldManager"))).toEqual([expect.stringMatching(/^(?!kubectl)/)]);
   });
 });
 
-describe("the exit code of recover", () => {
+describe("the exit code of failover", () => {
   const noSpace = ["Ready", "Available"].map((type) => condition(type, "False", "NoSpace"));
   const blocked = [condition("Ready", "False", "PartnerIsPrimary")];
   const restoring = { restoreUID: "u", storeRef: { name: "s" }, key: "k", startedAt: quorumLostAt };
@@ -71,7 +89,7 @@ describe("the exit code of recover", () => {
   ])("if %s is %i", async (_title, code, text, outcome) => {
     loseQuorum("Standby");
     west.after("patch", outcome);
-    const result = await run(RECOVER);
+    const result = await run(FAILOVER);
     expect([result.code, result.stdout + result.stderr]).toEqual([code, expect.stringContaining(text)]);
     expect(result.stdout.includes("recovered")).toBe(code === 0);
   });
@@ -85,7 +103,7 @@ describe("a primary without a quorum", () => {
     const { stdout } = await run("status west");
     expect(stdout).toMatch(/^PartnerIsPrimary: .*\n +Follow docs\/runbooks\/partner-is-primary.md/m);
     expect(stdout).not.toMatch(/kvorum recover|quorum-lost/);
-    expect([(await run(RECOVER)).code, west.writes]).toEqual([1, []]);
+    expect([(await run("recover west -y")).code, west.writes]).toEqual([1, []]);
   });
 
   test.each(["status west", "recover west"])("hears from %s that it cannot see its partner", async (command) => {

@@ -20,7 +20,7 @@ function addUser(name, reason, { cluster = "west", observedGeneration = 1 } = {}
   west.objects.setStatus("users", name, { conditions: [ready] });
 }
 
-const question = async () => (await run("recover west")).stderr;
+const question = async () => (await run("failover west")).stderr;
 
 test("a failover says that the standby's own EtcdUsers agree", async () => {
   loseThePrimary();
