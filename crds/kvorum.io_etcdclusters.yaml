@@ -2996,7 +2996,7 @@ spec:
                       dataFormat:
                         type: integer
                         format: int64
-                        description: "The format of the running member's data directory: 4, or 1 to 3 with an older image. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1."
+                        description: "The format of the running member's data directory: 4, or 1 to 3 with an older image. Absent if the member is not running, or if the operator cannot log in to it."
                       dbSizeBytes:
                         type: integer
                         format: int64

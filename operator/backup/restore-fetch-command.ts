@@ -12,8 +12,8 @@ export interface RestoreFetchFlags extends StoreFlags {
   readonly dataDir: string;
   readonly clusterUid: string;
   /**
-   * The name of the seed pod, which runs the cluster's first member and is the only pod that is restored. All pods
-   * share one template, so the command also runs in the other pods, where it does nothing.
+   * The name of the seed pod, which runs the cluster's first member and is the only pod that is restored. A stored
+   * pod template may run the command in every pod, and it does nothing in the others.
    */
   readonly seedPod: string;
   readonly pod: string;

@@ -27,7 +27,7 @@ export function observePinnedImage(
 ): Pick<Cluster, "pinnedImage"> {
   const name = memberImage(spec, platform);
   const formats = probes.flatMap(({ pod, process }) =>
-    process.kind === "Running" && pod.spec?.containers[0]?.image === name ? [process.dataFormat ?? 1] : [],
+    process.kind === "Running" && pod.spec?.containers[0]?.image === name ? (process.dataFormat ?? []) : [],
   );
   return name === platform.image || formats.length === 0
     ? {}

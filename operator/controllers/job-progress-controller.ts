@@ -49,7 +49,7 @@ export class JobProgressController {
       .find(({ status }) => status?.phase === "Running" || status?.phase === "Pending")?.status?.podIP;
     if (ip === undefined) return undefined;
     const url = `http://${ip.includes(":") ? `[${ip}]` : ip}:${String(PORTS.health)}/progress`;
-    // The pod may be between two containers, run an older image, or be behind a NetworkPolicy.
+    // The pod may be between two containers, or behind a NetworkPolicy.
     const response = await requestPeer(url, { timeoutMs: REQUEST_TIMEOUT_MS }).catch(() => undefined);
     return parseJobProgress(response?.text);
   }

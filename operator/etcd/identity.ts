@@ -106,12 +106,6 @@ export function requestPromotion(peerUrl: string, request: object, sendRequest: 
   return post(`${peerUrl}/kvorum/v1/promote`, request, sendRequest);
 }
 
-/** Checks whether a pod's release can be a member of a standby. Returns undefined if the pod does not respond. */
-export async function supportsStandby(peerUrl: string, sendRequest: PeerRequest): Promise<boolean | undefined> {
-  const response = await sendRequest(`${peerUrl}/version`, { timeoutMs: TIMEOUT_MS }).catch(() => undefined);
-  return response && isSuccess(response.status) ? parseJsonObject(response.text).standby === true : undefined;
-}
-
 async function post(url: string, body: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
   try {
     const { status, text } = await sendRequest(url, { body: JSON.stringify(body), timeoutMs: TIMEOUT_MS });
@@ -156,6 +150,7 @@ function parseIdentity(text: string): Identity | undefined {
   } = fields;
   const hasRequiredFields = [podName, podUid, clusterUid].every((field) => typeof field === "string");
   if (!hasRequiredFields || !isOneOf(PHASES, phase) || !isOneOf(VOLUME_STATES, volume)) return undefined;
+  const site = parseSiteReport(fields.site);
   return {
     podName: String(podName),
     podUid: String(podUid),
@@ -172,7 +167,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(isMemberSpace(space) && { space }),
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
-    ...(isSiteReport(fields.site) && { site: fields.site }),
+    ...(site && { site }),
     ...(isPromotionReport(fields.promotion) && { promotion: fields.promotion }),
     ...parseProgressReport(fields),
     ...parseFaultReport(fields),
@@ -199,17 +194,16 @@ function isLastEntry(value: unknown): value is LastEntry {
 }
 
 function parsePolicyReport(report: Readonly<Partial<Record<keyof PolicyReport, unknown>>>): PolicyReport {
-  const { checksum, error, committedBytes, lacksCompaction, limitNames } = report;
+  const { checksum, error, committedBytes, lacksCompaction } = report;
   return {
     ...(typeof checksum === "string" && { checksum }),
     ...(typeof error === "string" && { error }),
     ...(typeof committedBytes === "number" && { committedBytes }),
     ...(typeof lacksCompaction === "boolean" && { lacksCompaction }),
-    ...(Array.isArray(limitNames) && { limitNames: limitNames.filter((name) => typeof name === "string") }),
   };
 }
 
-function isSiteReport(value: unknown): value is SiteReport {
+function parseSiteReport(value: unknown): SiteReport | undefined {
   const {
     role,
     switchovers,
@@ -218,9 +212,10 @@ function isSiteReport(value: unknown): value is SiteReport {
     members = [],
     removed = [],
   } = (value ?? {}) as Partial<SiteReport>;
-  const hasSettings =
-    [peerNames, members, removed].every((list) => Array.isArray(list)) && typeof autoCompaction === "string";
-  return isOneOf(PARTNER_STATUS.properties.role.enum, role) && Number.isSafeInteger(switchovers) && hasSettings;
+  if (!isOneOf(PARTNER_STATUS.properties.role.enum, role) || !Number.isSafeInteger(switchovers)) return undefined;
+  const hasLists = Array.isArray(peerNames) && Array.isArray(members) && Array.isArray(removed);
+  if (!hasLists || typeof autoCompaction !== "string") return undefined;
+  return { role, switchovers: Number(switchovers), peerNames, autoCompaction, members, removed };
 }
 
 function isPromotionReport(value: unknown): value is PromotionReport {
@@ -249,7 +244,7 @@ function parseErrorMessage(text: string): string | undefined {
   return typeof error === "string" ? error : undefined;
 }
 
-function parseJsonObject(text: string): Readonly<Partial<Record<keyof Identity | "error" | "standby", unknown>>> {
+function parseJsonObject(text: string): Readonly<Partial<Record<keyof Identity | "error", unknown>>> {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === "object" && value !== null ? value : {};

@@ -33,8 +33,6 @@ export interface ClusterState {
    * overrides this flag.
    */
   readonly isRestricted: boolean;
-  /** Whether the existing NetworkPolicy lets any client read the metrics. */
-  readonly areMetricsOpen: boolean;
   /** Undefined if TLS is neither requested nor in use. */
   readonly tls: TlsState | undefined;
   /** The names of existing member Secrets that are not needed any more. */
@@ -46,7 +44,7 @@ export interface ClusterState {
   readonly claims: readonly NamedClaim[];
   /**
    * Whether the client Service may select pods by their incarnation label, which distinguishes the pods after an
-   * in-place restore from those before it. Pods of older releases lack the label.
+   * in-place restore from those before it. A stored pod may lack the label until it restarts, and must keep its clients.
    */
   readonly selectsIncarnation: boolean;
   /** Whether the client Service may exclude the members that are about to be removed. */
@@ -112,10 +110,10 @@ export type DesiredObject =
 function desiredNetworkPolicy(
   cluster: EtcdCluster,
   { podNamespace }: Platform,
-  { isRestricted, areMetricsOpen }: ClusterState,
+  { isRestricted }: ClusterState,
 ): readonly DesiredObject[] {
   if (podNamespace === undefined) return [];
-  const object = networkPolicy(cluster, { isRestricted, areMetricsOpen, operatorNamespace: podNamespace });
+  const object = networkPolicy(cluster, { isRestricted, operatorNamespace: podNamespace });
   return [{ kind: "NetworkPolicy", name: memberObjectName(cluster.metadata.name), object }];
 }
 

@@ -69,13 +69,10 @@ export const FETCH_CONTAINER = "fetch";
 /** The init container of a rehearsal that rebuilds the newest revision of the archive. */
 export const ARCHIVE_CONTAINER = "archive";
 
-/**
- * The environment variable that passes `status.highestRevision` to a restore Job. It is not a flag, because the
- * members' image may be older and would reject an unknown flag.
- */
+/** The environment variable that passes `status.highestRevision` to a restore Job. */
 export const HIGHEST_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
 
-/** The environment variable that names a member's policy file. An older image ignores it, and would reject a flag. */
+/** The environment variable that names a member's policy file. */
 export const POLICY_FILE_VARIABLE = "KVORUM_POLICY_FILE";
 
 /** The key of the policy file in its ConfigMap. */
@@ -99,11 +96,6 @@ export const ANNOTATIONS = {
   /** On a StatefulSet: whether the last template change came from the spec or from a change of the operator itself. */
   rolloutCause: "kvorum.io/rollout-cause",
   /**
-   * On a NetworkPolicy: the operator wrote the policy with restricted access to the metrics port. If such a policy has
-   * a rule that opens the port, that rule is not left over from an earlier release.
-   */
-  metricsClosed: "kvorum.io/metrics-closed",
-  /**
    * On an EtcdCluster: the UID of the EtcdRestore that created it, so that the restore can recognize its own cluster.
    */
   restoreUid: "kvorum.io/restore-uid",
@@ -113,11 +105,6 @@ export const ANNOTATIONS = {
   restoredRevision: "kvorum.io/restored-revision",
   /** In the pod template: `kubectl rollout restart` sets it. */
   restartedAt: "kubectl.kubernetes.io/restartedAt",
-  /**
-   * On a StatefulSet: the `restartedAt` value that triggers no restart, or "none". It is the value that the template
-   * had when the operator began to honor that annotation.
-   */
-  restartBaseline: "kvorum.io/restart-baseline",
   /** On a member's pod: when it was removed from the client Service, as RFC 3339. */
   withdrawnAt: "kvorum.io/withdrawn-at",
   /** On a claim: the names of the in-place restores that have completed on its data, separated by commas. */
@@ -190,8 +177,7 @@ export function statefulSetName(cluster: string): string {
 
 /**
  * Returns the name of a cluster's ServiceAccount, PodDisruptionBudget and NetworkPolicy. It has a suffix, because an
- * application in the same namespace often uses the cluster's name for its own objects. Older clusters keep the name
- * without the suffix.
+ * application in the same namespace often uses the cluster's name for its own objects.
  */
 export function memberObjectName(cluster: string): string {
   return `${cluster}-kvorum`;
@@ -429,5 +415,5 @@ export const LEASE_NAME = "kvorum-operator";
 /** The variable that gives a Job the limit of its ephemeral storage in bytes, which its file system does not show. */
 export const SPACE_LIMIT_VARIABLE = "KVORUM_SPACE_LIMIT";
 
-/** The variable that makes a Job serve its progress on a port. An older image ignores it, but would refuse a flag. */
+/** The variable that makes a Job serve its progress on a port. */
 export const PROGRESS_PORT_VARIABLE = "KVORUM_PROGRESS_PORT";

@@ -160,7 +160,7 @@ async function superviseMember(
           ...identityResponse(recipient, run.phase),
           plainConnections: clientPort.plaintextConnections,
           ...run.report,
-          // Even without fields, this tells the operator that the release has policies.
+          // The operator of the last release mounts a policy only if it finds this field, even an empty one.
           policy: policy?.status ?? {},
           peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
           ...(run.phase.kind === "running" && runningReports(run.phase.node, config, freeSpace())),

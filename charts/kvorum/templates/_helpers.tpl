@@ -159,7 +159,7 @@ true
 
 {{- define "kvorum.allRules" -}}
 {{ include "kvorum.rules" . }}
-{{- if (.Values.certManager).enabled }}
+{{- if .Values.certManager.enabled }}
 - apiGroups: [cert-manager.io]
   resources: [certificates]
   verbs: [get, create, patch, delete]

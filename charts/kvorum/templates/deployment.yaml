@@ -49,9 +49,8 @@ spec:
             - --leader-elect={{ .Values.leaderElection }}
             - --concurrency={{ .Values.concurrency }}
             - --log-level={{ .Values.logLevel }}
-            {{- /* The flag is omitted for the default domain, because a pinned older image would reject it. */}}
-            {{- if ne (default "cluster.local" .Values.clusterDomain) "cluster.local" }}
-            - --cluster-domain={{ .Values.clusterDomain }}
+            {{- with .Values.clusterDomain }}
+            - --cluster-domain={{ . }}
             {{- end }}
             {{- if $openShift }}
             - --assigned-user-ids=true

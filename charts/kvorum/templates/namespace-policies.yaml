@@ -1,5 +1,4 @@
-{{- /* The value is missing after an upgrade from an older chart with --reuse-values. */}}
-{{- $isGuarded := and (ne (toString .Values.guardNamespaces) "false") (not (include "kvorum.watchesAll" .)) }}
+{{- $isGuarded := and .Values.guardNamespaces (not (include "kvorum.watchesAll" .)) }}
 {{- if and $isGuarded .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
 {{- range (lookup "kvorum.io/v1alpha1" "EtcdCluster" "" "").items }}
 {{- if not (has .metadata.namespace $.Values.watchNamespaces) }}

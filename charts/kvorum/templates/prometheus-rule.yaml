@@ -1,4 +1,4 @@
-{{- if (.Values.prometheusRule).enabled }}
+{{- if .Values.prometheusRule.enabled }}
 {{- $values := .Values.prometheusRule }}
 {{- $group := first (.Files.Get "files/alerts.yaml" | fromYaml).groups }}
 {{- $disabled := $values.disabled | default list }}
@@ -10,7 +10,7 @@
     {{- $page := trimPrefix "docs/" .annotations.runbook_url }}
     {{- $_ := set .annotations "runbook_url" (printf "%s/%s" ($values.docsUrl | default "docs" | trimSuffix "/") $page) }}
     {{- if eq .alert "KvorumBackupTooOld" }}
-      {{- $_ := set . "expr" (replace "26 * 3600" (printf "%v * 3600" ($values.maxBackupAgeHours | default 26)) .expr) }}
+      {{- $_ := set . "expr" (replace "26 * 3600" (printf "%v * 3600" $values.maxBackupAgeHours) .expr) }}
     {{- end }}
     {{- $_ := set . "labels" (merge (dict) ($values.alertLabels | default dict) .labels) }}
     {{- $rules = append $rules . }}

@@ -6,7 +6,6 @@ import { backupJob } from "../../resources/backup/backup-job.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { BackupJobPurpose } from "../../types/names.ts";
 import { isJobOf, findBackupJob, findBackupStore, uploadJobSpace } from "./backup-observation.ts";
-import { certificateSecret } from "../tls/certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { createJob } from "../create-job.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
@@ -23,13 +22,12 @@ export async function createBackupJob(
   const store = findBackupStore(dependencies, backup);
   if (!store) throw new Error(`EtcdBackupStore ${backup.spec.storeRef.name} no longer exists`);
   const cluster = informers.clusters.get(keyText({ namespace, name: backup.spec.clusterRef.name }));
-  const clusterInputs = cluster && {
-    cluster: cluster.spec,
-    lacksBackupCertificate: !certificateSecret(dependencies, cluster, "Backup"),
-  };
   const isOnVolume = task.purpose === "upload" && task.claim !== undefined;
   const pod = isOnVolume ? informers.pods.get(keyText({ namespace, name: backup.spec.member ?? "" })) : undefined;
-  const base = backupJob({ backup, store, task, ...clusterInputs, node: pod?.spec?.nodeName }, platform);
+  const base = backupJob(
+    { backup, store, task, ...(cluster && { cluster: cluster.spec }), node: pod?.spec?.nodeName },
+    platform,
+  );
   const desired =
     task.purpose === "delete" ? base : snapshotJob(base, store, uploadJobSpace(dependencies, backup, store));
   if (!(await createJob(dependencies, desired, inheritedFrom(cluster?.spec, store), (job) => isJobOf(job, backup))))

@@ -6,7 +6,6 @@ import { claimSettings } from "../../resources/storage/member-claim.ts";
 import type { ExternalAddress } from "../../resources/network/external-addresses.ts";
 import { ordinalsToPublish, publishedOrdinals } from "../../resources/network/member-endpoints.ts";
 import { belongsToIncarnation } from "../../resources/pod/pod-template.ts";
-import { restartBaseline } from "../../resources/workload/restart-request.ts";
 import { podTlsMode } from "../../resources/tls/tls-mode.ts";
 import type { StatefulSetState } from "../../resources/workload/stateful-set.ts";
 import type { TemplateChange } from "../../resources/workload/template-change.ts";
@@ -15,7 +14,7 @@ import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { hasCertificateFor } from "../../types/cluster/provided-secret.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { incarnationOf } from "../../types/cluster/incarnation.ts";
-import { ANNOTATIONS, certificateSecretName, LABELS, memberObjectName, PORTS } from "../../types/names.ts";
+import { certificateSecretName, LABELS } from "../../types/names.ts";
 import { certificateData } from "../tls/certificate-secret.ts";
 import { desiredClaimRecords } from "./claim-records.ts";
 import { copyOrdinals, memberOrdinals, type StoredStatefulSet } from "./cluster-objects.ts";
@@ -81,7 +80,6 @@ export function desiredObjects(
     ),
     selectsServing: canSelectByServingLabel(objects),
     isRestricted,
-    areMetricsOpen: areMetricsOpen(dependencies, cluster),
     policyConfig,
     unusedSecrets: isAwaitingChecks ? secretsOfWrongCA(dependencies, cluster) : secrets.unused,
     connection: {
@@ -125,23 +123,6 @@ function endpointOrdinals(
   });
 }
 
-/**
- * Checks whether the existing NetworkPolicy admits every source to the metrics port, and is not annotated as closing
- * that port.
- */
-function areMetricsOpen({ informers }: ControllerDependencies, cluster: EtcdCluster): boolean {
-  const { name, namespace } = cluster.metadata;
-  const policy = ownObject(
-    cluster,
-    informers.networkPolicies.get(keyText({ name: memberObjectName(name), namespace })),
-  );
-  if (policy?.metadata.annotations?.[ANNOTATIONS.metricsClosed] !== undefined) return false;
-  // The API calls a rule's sources `from`, but the client library's types call them `_from`. The check below therefore
-  // uses `in`.
-  const rules = policy?.spec?.ingress ?? [];
-  return rules.some((rule) => !("from" in rule) && rule.ports?.some(({ port }) => port === PORTS.metrics) === true);
-}
-
 function usesManagedAccount({ statefulSet, pods }: ObjectsWithSecrets): boolean {
   const users = [statefulSet?.spec?.template, ...pods.map(({ pod }) => pod)];
   return users.some((pod) => managedAccountName(pod) !== undefined);
@@ -154,7 +135,6 @@ function statefulSetState(set: StoredStatefulSet, { cause, lastCause, preserved 
     replicas: spec?.replicas ?? 0,
     cause: cause === "None" ? lastCause : cause,
     preserved,
-    restartBaseline: restartBaseline(set),
     ...(template && { claim: claimSettings(template) }),
   };
 }

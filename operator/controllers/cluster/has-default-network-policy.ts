@@ -11,8 +11,8 @@ import { hasObject } from "./object-names.ts";
  * policy, and a cluster that has had a policy keeps it. Other clusters get none, so that an operator upgrade does not
  * cut off their clients.
  *
- * Both `status.restricted` and an existing policy show that a cluster has had one, because an older release may have
- * dropped that field.
+ * Both `status.restricted` and an existing policy show that a cluster has had one, because a stored status may lack
+ * that field.
  */
 export function hasDefaultNetworkPolicy(
   { informers }: ControllerDependencies,

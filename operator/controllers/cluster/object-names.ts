@@ -15,8 +15,8 @@ export interface ObjectNames {
 }
 
 /**
- * Chooses the names of a cluster's ServiceAccount and PodDisruptionBudget. Older releases name them after the cluster
- * itself. If they exist under that name, it is kept, because changing the ServiceAccount would restart the pods.
+ * Chooses the names of a cluster's ServiceAccount and PodDisruptionBudget. A stored cluster may own them under its own
+ * name. That name is kept, because a platform's rules may refer to the account, and a second budget blocks evictions.
  */
 export function objectNames(
   { informers }: ControllerDependencies,

@@ -79,8 +79,8 @@ export function extraBackupCause(
 ): Readonly<Record<string, string>> | undefined {
   if (!("state" in archiver) || observed.active.length > 0 || archiver.state.problem) return undefined;
   const { backupCause, backupReason } = archiver.state;
-  if (backupCause === undefined || extraBackupDueMs(observed, archiver.state) > observed.nowMs) return undefined;
-  return { [ANNOTATIONS.takenFor]: backupCause, ...(backupReason && { [ANNOTATIONS.takenForReason]: backupReason }) };
+  if (!backupCause || !backupReason || extraBackupDueMs(observed, archiver.state) > observed.nowMs) return undefined;
+  return { [ANNOTATIONS.takenFor]: backupCause, [ANNOTATIONS.takenForReason]: backupReason };
 }
 
 /** Checks whether the archive lacks a recovery window only because the archiver has not discovered a new backup yet. */
@@ -91,15 +91,14 @@ export function isWindowImminent({ backups, nowMs }: ObservedSchedule, archiver:
 
 /**
  * Returns the earliest time for an unscheduled backup. The archiver first gets time to discover recent backups, and
- * backups for the same reason are rate-limited. An older release gives no reason, and that counts as the same one.
+ * backups for the same reason are rate-limited.
  */
 function extraBackupDueMs({ backups }: ObservedSchedule, { backupReason, archive }: ArchiverState): number {
-  const isSameReason = (reason: string | undefined): boolean => !reason || !backupReason || reason === backupReason;
   const times = backups
     .filter(({ status }) => (status?.clusterID ?? archive.clusterID) === archive.clusterID)
     .flatMap(({ metadata: { annotations, creationTimestamp = "" }, status }) => [
       Date.parse(status?.verifiedAt ?? "") + BACKUP_DISCOVERY_MS,
-      annotations?.[ANNOTATIONS.takenFor] !== undefined && isSameReason(annotations[ANNOTATIONS.takenForReason])
+      backupReason !== undefined && annotations?.[ANNOTATIONS.takenForReason] === backupReason
         ? Date.parse(creationTimestamp) + EXTRA_BACKUP_INTERVAL_MS
         : 0,
     ]);

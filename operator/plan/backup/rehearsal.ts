@@ -170,12 +170,11 @@ function failureReport(
   backup: string,
   { reason, message }: JobProblem,
 ): RehearsalReport {
-  if (!NOT_RESTORABLE_REASONS.has(reason)) {
-    const cause = message.includes("unknown command")
-      ? "the members' image predates rehearsals: upgrade the cluster"
-      : message;
-    return pendingReport(schedule, nextMs, { reason, message: `the rehearsal of ${backup} did not finish: ${cause}` });
-  }
+  if (!NOT_RESTORABLE_REASONS.has(reason))
+    return pendingReport(schedule, nextMs, {
+      reason,
+      message: `the rehearsal of ${backup} did not finish: ${message}`,
+    });
   const remedy = REMEDIES[reason];
   const subject = reason === "ArchiveBroken" ? "the revision in status.archive" : backup;
   const text = `${truncateMessage(`${subject} cannot be restored: ${message}`)}${remedy === undefined ? "" : `. ${remedy}`}`;

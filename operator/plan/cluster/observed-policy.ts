@@ -8,10 +8,6 @@ export interface ObservedPolicy {
   readonly hasStoredPolicy: boolean;
   /** Whether the pod template mounts a ConfigMap that does not exist, so that a new pod could not start. */
   readonly isConfigMissing: boolean;
-  /** Whether the pod template is about to get another image. */
-  readonly isImageChanging: boolean;
-  /** Whether the file lacks the spec's limits on leases, because a member's image may not know them. */
-  readonly omitsLeases: boolean;
   /** Whether an entry or a rule has the field `user`. */
   readonly namesUsers: boolean;
 }

@@ -91,7 +91,7 @@ function podSpec({ schedule, cluster, store }: ArchiverInputs, platform: Platfor
     `--period=${schedule.spec.archive?.period ?? ""}`,
     `--keep=${schedule.spec.archive?.keep ?? ""}`,
   ];
-  const access = hasTls ? withCertificate(baseAccess, metadata.name, "Backup") : baseAccess;
+  const access = hasTls ? withCertificate(baseAccess, metadata.name) : baseAccess;
   const pod = storeJobPod(
     { name: "archiver", command, store, access, cluster: cluster.spec, resources: jobResources(store) },
     platform,

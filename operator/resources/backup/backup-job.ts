@@ -1,7 +1,7 @@
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
-import { backupJobName, FIELD_MANAGER, LABELS, type CertificatePurpose } from "../../types/names.ts";
+import { backupJobName, FIELD_MANAGER, LABELS } from "../../types/names.ts";
 import { backupCommand, DATA_FOLDER, type BackupTask } from "../jobs/backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume } from "../tls/certificate-volume.ts";
 import { TLS_FOLDER } from "../tls/tls-mode.ts";
@@ -23,11 +23,6 @@ export interface BackupJobInputs {
   readonly task: BackupTask;
   /** The cluster's spec, if the cluster still exists. The Job runs on the nodes that the members may run on. */
   readonly cluster?: EtcdClusterSpec;
-  /**
-   * Whether the certificate for backup Jobs does not exist yet, as in a cluster that was paused under an earlier
-   * release. The Job then uses the operator's certificate.
-   */
-  readonly lacksBackupCertificate?: boolean;
   /** The node on which another pod has mounted the task's claim. A volume can usually be attached to one node only. */
   readonly node?: string | undefined;
 }
@@ -72,13 +67,7 @@ export function backupJob(inputs: BackupJobInputs, platform: Platform): Job {
   };
 }
 
-function podInputs({
-  backup,
-  store,
-  task,
-  cluster,
-  lacksBackupCertificate,
-}: BackupJobInputs): Omit<StorePodInputs, "store"> {
+function podInputs({ backup, store, task, cluster }: BackupJobInputs): Omit<StorePodInputs, "store"> {
   const access = taskAccess(store, task);
   if (task.purpose === "upload" && task.claim !== undefined) {
     const command = backupCommand(task, access);
@@ -98,9 +87,7 @@ function podInputs({
   return {
     name: task.purpose,
     command: [...backupCommand(task, access), ...(isSecure ? [`--tls-folder=${TLS_FOLDER}`] : [])],
-    access: isSecure
-      ? withCertificate(access, backup.spec.clusterRef.name, lacksBackupCertificate === true ? "Operator" : "Backup")
-      : access,
+    access: isSecure ? withCertificate(access, backup.spec.clusterRef.name) : access,
     ...(cluster && { cluster }),
   };
 }
@@ -123,11 +110,11 @@ export function withClaim(access: StoreAccess, claimName: string): StoreAccess {
   };
 }
 
-/** Adds one of the cluster's certificates to a pod's volumes and mounts. */
-export function withCertificate(access: StoreAccess, cluster: string, purpose: CertificatePurpose): StoreAccess {
+/** Adds the cluster's certificate for backups to a pod's volumes and mounts. */
+export function withCertificate(access: StoreAccess, cluster: string): StoreAccess {
   return {
     ...access,
-    volumes: [...access.volumes, certificateVolume(cluster, purpose)],
+    volumes: [...access.volumes, certificateVolume(cluster, "Backup")],
     volumeMounts: [...access.volumeMounts, CERTIFICATE_MOUNT],
   };
 }

@@ -87,7 +87,7 @@ export function fetchCommand(snapshot: StoredSnapshot, access: StoreAccess): rea
 
 /**
  * Returns the command that restores the fetched snapshot to the volume of the seed, which is a cluster's first member.
- * The command runs in the members' image, which may be an older release, so it must not use newer flags than these.
+ * The command runs in the members' image, which may be the last release's, so it must use only that release's flags.
  */
 export function restoreCommand(
   cluster: Pick<EtcdCluster, "metadata" | "spec" | "status">,
@@ -103,10 +103,7 @@ export function restoreCommand(
     `--data-dir=${DATA_FOLDER}`,
     `--cluster-uid=${incarnationOf(cluster)}`,
     ...(status?.restoring ? ["--replace"] : []),
-    // An older image refuses this flag, which is better than a restore without the bump.
     ...(!status?.restoring && spec.bootstrap?.restore?.bumpRevision ? ["--bump-revision"] : []),
-    // Earlier releases ran this command in every member's pod. Their images compare these two flags to identify the
-    // seed.
     `--seed-pod=${seed}`,
     `--pod=${seed}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,

@@ -9,8 +9,8 @@ const RETRIES = 3;
 const EXIT_PERMANENT_FAILURE = 2;
 /** The container names of the Jobs whose duration does not depend on the size of a snapshot. */
 const SHORT_JOBS: ReadonlySet<string | undefined> = new Set(["delete", "find"]);
-/** The deadline of a Job that transfers no snapshot, or that may be unable to detect that it has stalled. */
-export const SHORT_DEADLINE_SECONDS = 6 * 3600;
+/** The deadline of a Job that transfers no snapshot. */
+const SHORT_DEADLINE_SECONDS = 6 * 3600;
 
 /**
  * Returns the retry limit, the deadline and the failure policy of a Job. `containerName` is the container that does the

@@ -1,6 +1,6 @@
 import type { AccessPeer } from "../../types/cluster-spec/access-schema.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { ANNOTATIONS, LABELS, memberObjectName, memberSelector, PORTS } from "../../types/names.ts";
+import { LABELS, memberObjectName, memberSelector, PORTS } from "../../types/names.ts";
 import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import type { NetworkPolicy, PolicyPort } from "../kubernetes-objects.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
@@ -31,11 +31,6 @@ const MONITORING_PEERS: readonly AccessPeer[] = [
   { namespaceSelector: { matchLabels: { [LABELS.monitoring]: "true" } } },
 ];
 
-function metricsRules({ access }: EtcdCluster["spec"], staysOpen: boolean): NetworkPolicy["spec"]["ingress"] {
-  const ports = [tcp(PORTS.metrics)];
-  return staysOpen ? [{ ports }] : rulesFor(access?.metrics ?? MONITORING_PEERS, ports);
-}
-
 /**
  * Returns the rule that allows these sources. Returns no rule for an empty list, because a rule with an empty `from`
  * would allow all sources.
@@ -51,11 +46,6 @@ export interface PolicyState {
    * this flag.
    */
   readonly isRestricted: boolean;
-  /**
-   * Whether the existing policy allows all sources to read the metrics, as the policies of earlier releases do. The
-   * port then stays open unless `spec.access.metrics` is set, so that an upgrade does not break monitoring.
-   */
-  readonly areMetricsOpen: boolean;
   /** The namespace of the operator's pod. */
   readonly operatorNamespace: string;
 }
@@ -71,21 +61,17 @@ export interface PolicyState {
  */
 export function networkPolicy(
   cluster: EtcdCluster,
-  { isRestricted, areMetricsOpen, operatorNamespace }: PolicyState,
+  { isRestricted, operatorNamespace }: PolicyState,
 ): NetworkPolicy | undefined {
   const { metadata, spec } = cluster;
   if (spec.access?.networkPolicy === "None" || !(isRestricted || spec.access?.clients)) return undefined;
   const members = { podSelector: { matchLabels: memberSelector(metadata.name) } };
   const operator = { namespaceSelector: { matchLabels: { [NAMESPACE_NAME_LABEL]: operatorNamespace } } };
   const jobs = { podSelector: { matchExpressions: [{ key: LABELS.backup, operator: "Exists" }] } } as const;
-  const staysOpen = areMetricsOpen && !spec.access?.metrics;
   return {
     apiVersion: "networking.k8s.io/v1",
     kind: "NetworkPolicy",
-    metadata: {
-      ...ownedMetadata(cluster, memberObjectName(metadata.name)),
-      ...(!staysOpen && { annotations: { [ANNOTATIONS.metricsClosed]: "true" } }),
-    },
+    metadata: ownedMetadata(cluster, memberObjectName(metadata.name)),
     spec: {
       podSelector: { matchLabels: memberSelector(metadata.name) },
       policyTypes: ["Ingress"],
@@ -94,7 +80,7 @@ export function networkPolicy(
         { from: [operator, jobs], ports: [tcp(PORTS.client), tcp(PORTS.peer)] },
         ...rulesFor(spec.partner?.peers ?? [], [tcp(PORTS.client), tcp(PORTS.peer)]),
         ...clientRules(spec),
-        ...metricsRules(spec, staysOpen),
+        ...rulesFor(spec.access?.metrics ?? MONITORING_PEERS, [tcp(PORTS.metrics)]),
         { ports: [tcp(PORTS.health)] },
       ],
     },

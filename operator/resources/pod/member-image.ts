@@ -16,18 +16,6 @@ export function memberImage(
   return `${repository}:${version ?? operatorImage.tag ?? platform.version}`;
 }
 
-/** Matches the versions whose images may predate the health port. */
-const UP_TO_0_1_0 = /^0\.(?:0\.|1\.0(?:-|$))/;
-
-/**
- * Checks whether the members' image is known to support the health port. An older image would reject the flag, and a
- * digest alone does not reveal the version. The result is independent of the operator's own version, so that an
- * operator upgrade restarts no member whose image is pinned.
- */
-export function hasHealthPort({ image, version }: Pick<EtcdClusterSpec, "image" | "version">): boolean {
-  return version === undefined ? image.digest === undefined : !UP_TO_0_1_0.test(version);
-}
-
 /**
  * Splits an image reference into repository and tag. A colon in the last path segment starts the tag, while an earlier
  * colon belongs to the registry's port.

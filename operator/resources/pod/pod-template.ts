@@ -18,7 +18,7 @@ import { tlsArguments } from "../tls/tls-mode.ts";
 import { allowedPeerNames, memberCommonName } from "../tls/cluster-certificates.ts";
 import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "../kubernetes-objects.ts";
 import { DATA_VOLUME } from "../storage/member-claim.ts";
-import { hasHealthPort, memberImage } from "./member-image.ts";
+import { memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
 import type { SecretLayout } from "../tls/member-secrets.ts";
 import { partnerHostsEnvironment } from "./partner-hosts.ts";
@@ -49,7 +49,7 @@ export interface PreservedSettings {
   readonly layout?: SecretLayout;
   /** The etcd release that the members are compatible with. Defaults to 3.6. */
   readonly release?: EtcdRelease;
-  /** Whether the pods keep the variable that enables value files in an older image. Defaults to false. */
+  /** Whether the pods keep the variable that enables value files in an image before format 4. Defaults to false. */
   readonly hasValueFilesVariable?: boolean;
   /** Whether the pods mount the ConfigMap with the policy file. Defaults to false. */
   readonly policy?: boolean;
@@ -103,7 +103,6 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
   const hasTls = (preserved.tlsMode ?? "Disabled") !== "Disabled";
   const resources = memberResources(spec);
   const sourceUrls = takeOverTls(cluster)?.peerURLs;
-  const fallbackProbePort = hasTls ? "metrics" : "client";
   return {
     name: MEMBER_CONTAINER,
     image: memberImage(spec, platform),
@@ -121,10 +120,9 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
       { name: "client", containerPort: PORTS.client, protocol: "TCP" },
       { name: "peer", containerPort: PORTS.peer, protocol: "TCP" },
       { name: "metrics", containerPort: PORTS.metrics, protocol: "TCP" },
-      ...(hasHealthPort(spec) ? [{ name: "health", containerPort: PORTS.health, protocol: "TCP" } as const] : []),
+      { name: "health", containerPort: PORTS.health, protocol: "TCP" },
     ],
-    // The probes use a port without TLS, because the kubelet has no client certificate.
-    ...probes(hasHealthPort(spec) ? "health" : fallbackProbePort),
+    ...probes(),
     ...(resources && { resources }),
     securityContext: CONTAINER_SECURITY,
     terminationMessagePolicy: "FallbackToLogsOnError",
@@ -153,7 +151,7 @@ function memberCommand(
     `--permit-public-key=${permitPublicKey}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,
     `--data-dir=${DATA_FOLDER}`,
-    ...(hasHealthPort(spec) ? [`--health-port=${String(PORTS.health)}`] : []),
+    `--health-port=${String(PORTS.health)}`,
     ...tlsArguments(tlsMode, layout),
     "--",
     ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${[...peerNames].join(",")}`]),
@@ -195,16 +193,20 @@ const POD_ENV: readonly EnvVar[] = [
  * probe restarts the process only after a minute without a response, because a restart fixes neither a slow disk nor a
  * lost quorum, and can cause an election.
  */
-function probes(port: string): Pick<Container, "startupProbe" | "livenessProbe" | "readinessProbe"> {
-  const probe = (path: string, periodSeconds: number, failureThreshold: number): Probe => ({
-    httpGet: { path, port },
-    periodSeconds,
-    timeoutSeconds: 5,
-    failureThreshold,
-  });
+function probes(): Pick<Container, "startupProbe" | "livenessProbe" | "readinessProbe"> {
   return {
     startupProbe: probe("/livez", 2, 90),
     livenessProbe: probe("/livez", 10, 6),
     readinessProbe: probe("/readyz", 5, 2),
+  };
+}
+
+function probe(path: string, periodSeconds: number, failureThreshold: number): Probe {
+  return {
+    // This port has no TLS, because the kubelet has no client certificate.
+    httpGet: { path, port: "health" },
+    periodSeconds,
+    timeoutSeconds: 5,
+    failureThreshold,
   };
 }

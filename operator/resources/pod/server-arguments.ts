@@ -36,7 +36,6 @@ export function serverArguments(spec: Pick<EtcdClusterSpec, "server" | "storage"
           `--auto-compaction-retention=${autoCompaction.retention}`,
         ]
       : []),
-    // An older image does not know this flag.
     ...(ioThreads === 0 ? [] : [`${IO_THREADS_FLAG}${String(ioThreads)}`]),
     ...extraArgs.map(({ name, value }) => `--${name}=${value}`),
   ];

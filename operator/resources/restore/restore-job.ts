@@ -17,7 +17,7 @@ import {
   restoreCommand,
   type StoredSnapshot,
 } from "../jobs/backup-commands.ts";
-import { SHORT_DEADLINE_SECONDS, jobLimits } from "../jobs/job-limits.ts";
+import { jobLimits } from "../jobs/job-limits.ts";
 import type { Job, Labels, PodSpec } from "../kubernetes-objects.ts";
 import { DATA_VOLUME } from "../storage/member-claim.ts";
 import { memberImage } from "../pod/member-image.ts";
@@ -55,11 +55,6 @@ export function restoreJob(cluster: EtcdCluster, source: RestoreSource, platform
     metadata: { ...ownedMetadata(cluster, restoreJobName(name)), labels },
     spec: {
       ...jobLimits(),
-      // An image other than the operator's may be too old to detect that the restore has stalled, so it gets the
-      // shorter deadline.
-      ...(pod.containers.some(({ image }) => image !== platform.image) && {
-        activeDeadlineSeconds: SHORT_DEADLINE_SECONDS,
-      }),
       template: {
         metadata: withPodMetadata({ labels: { ...labels, ...storePodLabels(source.store) } }, cluster.spec),
         spec: { ...pod, ...seedVolumeAffinity(cluster.spec.scheduling) },

@@ -5,20 +5,8 @@ interface Annotated {
 }
 
 /** The fields of a StatefulSet that matter for `kubectl rollout restart`. */
-export interface RestartableStatefulSet extends Annotated {
+interface RestartableStatefulSet {
   readonly spec?: { readonly template: Annotated };
-}
-
-/**
- * Returns the baseline, which is the `restartedAt` value that triggers no restart. That value was set before the
- * operator began to honor `kubectl rollout restart`. Returns "none" if there is no such value.
- */
-export function restartBaseline(statefulSet: RestartableStatefulSet | undefined): string {
-  return (
-    statefulSet?.metadata?.annotations?.[ANNOTATIONS.restartBaseline] ??
-    restartedAt(statefulSet?.spec?.template) ??
-    "none"
-  );
 }
 
 /**
@@ -27,7 +15,7 @@ export function restartBaseline(statefulSet: RestartableStatefulSet | undefined)
  */
 export function needsRestart(pod: Annotated, statefulSet: RestartableStatefulSet | undefined): boolean {
   const requested = restartedAt(statefulSet?.spec?.template);
-  return requested !== undefined && requested !== restartBaseline(statefulSet) && requested !== restartedAt(pod);
+  return requested !== undefined && requested !== restartedAt(pod);
 }
 
 function restartedAt(object: Annotated | undefined): string | undefined {

@@ -4,7 +4,6 @@ import type { StatefulSet, PodTemplate } from "../kubernetes-objects.ts";
 import { claimTemplate, desiredClaimSettings, type ClaimSettings } from "../storage/member-claim.ts";
 import type { Platform } from "../platform.ts";
 import { podTemplate, type PreservedSettings } from "../pod/pod-template.ts";
-import { restartBaseline } from "./restart-request.ts";
 import { templateSource, type RolloutCause } from "./template-source.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 
@@ -17,8 +16,6 @@ export interface StatefulSetState {
   readonly preserved?: PreservedSettings;
   /** The cause of the last template change. Defaults to Spec. */
   readonly cause?: RolloutCause;
-  /** The `restartedAt` value that triggers no restart. See the function `restartBaseline`. */
-  readonly restartBaseline?: string;
 }
 
 /**
@@ -35,7 +32,6 @@ export function statefulSet(cluster: EtcdCluster, platform: Platform, state: Sta
       annotations: {
         [ANNOTATIONS.templateSource]: templateSource(cluster, state.preserved?.tlsMode),
         [ANNOTATIONS.rolloutCause]: state.cause ?? "Spec",
-        [ANNOTATIONS.restartBaseline]: state.restartBaseline ?? restartBaseline(undefined),
       },
     },
     spec: {

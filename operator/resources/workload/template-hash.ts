@@ -13,8 +13,7 @@ export function templateHash(content: unknown): string {
 
 /**
  * Checks whether a pod matches the template in everything that a restart would change. Compares the operator's own hash
- * annotation and not the StatefulSet's revision, because the revision can change without a need to restart. It did so
- * when earlier releases removed the bootstrap restore step from the template.
+ * annotation and not the StatefulSet's revision, because the revision can change without a need to restart.
  */
 export function isFromTemplate(
   pod: Annotated | undefined,

@@ -134,7 +134,7 @@ export interface ArchiverState {
   readonly archive: ArchiveStatus;
   /** The reason why the archive needs an unscheduled backup. Set only while it needs one. */
   readonly backupReason?: "NoBackup" | "Gap" | "AuthChanged";
-  /** The same reason in words. An older archiver reports only this. */
+  /** The same reason in words. */
   readonly backupCause?: string;
   /**
    * Set if the last archived revision is outside every range of revisions that can be restored. New writes then cannot

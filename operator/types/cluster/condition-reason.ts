@@ -101,7 +101,6 @@ export const CLUSTER_REASONS = {
   PolicyPending: "a member does not have the current policy yet, or has not reported it",
   PolicyInvalid: "spec.limits or spec.audit has a mistake, so the members do not receive them",
   PolicyRejected: "a member rejects its policy file, and keeps its previous policy",
-  PolicyUnsupported: "the members' image cannot enforce a policy, or one of its limits",
   StepFailed: "a step failed; the operator retries",
   ApplyingObjects: "the cluster's objects are being created or updated",
   ObjectRefused:

@@ -140,7 +140,7 @@ const MEMBER = {
     },
     version: text("The Kvorum version that the member runs."),
     dataFormat: int64(
-      "The format of the running member's data directory: 4, or 1 to 3 with an older image. Absent if the member is not running, if the operator cannot log in to it, or if its release supports only format 1.",
+      "The format of the running member's data directory: 4, or 1 to 3 with an older image. Absent if the member is not running, or if the operator cannot log in to it.",
     ),
     dbSizeBytes: int64("The size of the member's database in bytes."),
     dbSizeInUseBytes: int64(

@@ -4,7 +4,7 @@ import { IMPAIRMENT_CAUSES, type ImpairmentCause } from "../../../server/base/im
 export interface FaultReport {
   /** Present while the member sends its clients to the others, because it is cut off or its disk has stalled. */
   readonly impairment?: Impairment;
-  /** The first finding in each damaged file. Absent if the member's release does not verify its data. */
+  /** The first finding in each damaged file. */
   readonly damage?: readonly Finding[];
   /** Present if that damage keeps the member from starting. */
   readonly refusesToStart?: true;

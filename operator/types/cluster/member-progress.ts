@@ -22,7 +22,7 @@ export const MEMBER_PROGRESS = {
 
 export type MemberProgress = FromSchema<typeof MEMBER_PROGRESS>;
 
-/** The fields of a pod's identity that show how far its member has got. Earlier releases lack some or all of them. */
+/** The fields of a pod's identity that show how far its member has got. */
 export interface ProgressReport {
   /** A number that grows while the member works through its store, a snapshot or the log. */
   readonly progress?: number;

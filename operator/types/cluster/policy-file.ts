@@ -30,18 +30,6 @@ export function renderPolicyFile(spec: PolicyFields): RenderedPolicy {
   return { error: `${size}: shorten the prefixes, or combine entries with eachUnder` };
 }
 
-/** Checks whether a valid file limits leases. */
-export function fileLimitsLeases(text: string): boolean {
-  const { limits = [] } = JSON.parse(text) as PolicyFields;
-  return limits.some(({ leases }) => leases !== undefined);
-}
-
-/** Removes the limits on leases from a valid file. A member that does not know them would not start with it. */
-export function withoutLeaseLimits(text: string): string {
-  if (!fileLimitsLeases(text)) return text;
-  return asciiJson(JSON.parse(text, (field, value: unknown) => (field === "leases" ? undefined : value)));
-}
-
 /** Checks whether a text has the form that `renderPolicyFile` produces, so that a member can start with it. */
 export function isPolicyFile(text: string): boolean {
   try {

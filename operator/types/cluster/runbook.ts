@@ -32,7 +32,6 @@ export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
   PartnerUnreachable: "partner-unreachable.md",
   PolicyInvalid: "policy-invalid.md",
   PolicyRejected: "policy-rejected.md",
-  PolicyUnsupported: "policy-unsupported.md",
   QuorumLost: "quorum-lost.md",
   RecoveryBlocked: "recovery-blocked.md",
   RemovedMember: "removed-member.md",

@@ -28,24 +28,17 @@ export interface RunningMember extends FaultReport, ProgressReport {
   readonly dbSizeInUse: number;
   /** Absent if the member does not report it. */
   readonly dbSizeQuota?: number;
-  /** Absent if the member's release does not report it. */
   readonly space?: MemberSpace;
-  /** The format of the data directory. Absent if the member's release does not report it. */
+  /** The format of the data directory. */
   readonly dataFormat?: number;
-  /** Absent if the member's release cannot enforce a policy. */
   readonly policy?: PolicyReport;
-  /** Absent if the member's release cannot have a standby. */
   readonly site?: SiteReport;
   readonly revision: number;
   readonly raftTerm: number;
   /** The commit index. */
   readonly raftIndex: number;
-  /** Absent if the member's release does not report it. */
   readonly lastEntry?: LastEntry;
-  /**
-   * The number of plaintext client connections on a port that accepts both TLS and plaintext. Earlier releases do not
-   * report it.
-   */
+  /** The number of plaintext client connections on a port that accepts both TLS and plaintext. */
   readonly plainConnections?: number;
   /**
    * The errors that the member reports, such as alarms and the lack of a leader. If the health check failed, its error
@@ -78,7 +71,7 @@ export interface MemberSpace {
   readonly isDefragmenting: boolean;
   /** Whether the last defragmentation failed, less than ten minutes ago. */
   readonly hasDefragmentationFailed: boolean;
-  /** Absent if the member's release does not report it. */
+  /** Absent if the member has not measured it. */
   readonly volumeFreeBytes?: number;
 }
 
@@ -91,11 +84,9 @@ export interface SiteReport {
   readonly peerNames: readonly string[];
   /** Equal on members that would compact alike as the leader. */
   readonly autoCompaction: string;
-  /** The IDs of the current and of the removed members, as it has applied them. Absent in an older release. */
-  readonly members?: readonly HexId[];
-  readonly removed?: readonly HexId[];
-  /** Present if its release can fail over in place. */
-  readonly canPromote?: true;
+  /** The IDs of the current and of the removed members, as it has applied them. */
+  readonly members: readonly HexId[];
+  readonly removed: readonly HexId[];
 }
 
 /** The states in which a waiting pod builds a new cluster beside its member's data, for a failover in place. */
@@ -121,8 +112,6 @@ export interface PolicyReport {
   readonly committedBytes?: number;
   /** Whether the policy has quotas, although nothing compacts the history. */
   readonly lacksCompaction?: boolean;
-  /** The limits that the member knows. A release that does not report them knows all except `leases`. */
-  readonly limitNames?: readonly string[];
 }
 
 /** The result of a waiting pod's call to a peer URL of the etcd that it is about to join. */

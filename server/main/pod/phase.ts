@@ -68,7 +68,7 @@ export interface IdentityResponse extends Pod, ProgressReport {
   readonly impairment?: ImpairmentCause;
   /** While the member waits to join an etcd with TLS, the results of its calls to that etcd's peer URLs. */
   readonly peerChecks?: readonly PeerCheck[] | undefined;
-  /** The first finding in each file whose damage is proven. Only a release that verifies its data has this field. */
+  /** The first finding in each file whose damage is proven. */
   readonly damage?: readonly Damage[];
   /** Present if that damage keeps the member from starting. The phase is then Starting. */
   readonly refusesToStart?: true;

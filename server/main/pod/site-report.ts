@@ -15,7 +15,7 @@ export interface SiteReport {
   /** The IDs of the members and of the removed members, as this member has applied them. */
   readonly members: readonly string[];
   readonly removed: readonly string[];
-  /** Absent in releases that cannot promote a stopped member on its own volume. */
+  /** The operator of the last release fails over in place only if it finds this. */
   readonly canPromote: true;
 }
 

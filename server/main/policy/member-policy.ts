@@ -28,7 +28,7 @@ export interface PolicyStatus {
   readonly committedBytes: number;
   /** Whether the policy had quotas at that time, although nothing compacts the history. */
   readonly lacksCompaction: boolean;
-  /** The limits that this release knows. The operator leaves any other out of the file. */
+  /** The operator of the last release writes a limit into the file only if it finds its name here. */
   readonly limitNames: readonly string[];
 }
 

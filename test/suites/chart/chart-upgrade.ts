@@ -9,37 +9,35 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 import { CHART, helm, NAMESPACE } from "./helm.ts";
 
 /**
- * Installs the chart of each earlier release from git into a real API server, stores that release's examples, and upgrades
- * with `--reuse-values`. Needs the repository's history, and Kubernetes 1.34 or newer for the earlier CRDs.
+ * The suite installs this release's chart from git into a real API server, stores its examples, and upgrades with
+ * `--reuse-values`. It needs the repository's history.
  */
-const RELEASES = [
-  { commit: "6f304599", watchesAll: true },
-  { commit: "719ebaf0", watchesAll: false },
-] as const;
+const LAST_RELEASE = "b60c2525";
 
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
-  for (const { commit, watchesAll } of RELEASES) {
-    const server = await BareApiServer.start();
-    const folder = mkdtempSync(join(tmpdir(), "kvorum-chart-"));
-    try {
-      const archive = join(folder, "chart.tar");
-      execFileSync("git", ["archive", `--output=${archive}`, `${commit}:charts/kvorum`], { cwd: repositoryRoot });
-      execFileSync("tar", ["-xf", archive, "-C", folder]);
-      rmSync(archive);
-      await upgradeFrom(server, folder, commit, watchesAll);
-    } finally {
-      await server.stop();
-      rmSync(folder, { recursive: true, force: true });
-    }
+  const server = await BareApiServer.start();
+  const folder = mkdtempSync(join(tmpdir(), "kvorum-chart-"));
+  try {
+    const archive = join(folder, "chart.tar");
+    execFileSync("git", ["archive", `--output=${archive}`, `${LAST_RELEASE}:charts/kvorum`], { cwd: repositoryRoot });
+    execFileSync("tar", ["-xf", archive, "-C", folder]);
+    rmSync(archive);
+    await upgradeFrom(server, folder);
+  } finally {
+    await server.stop();
+    rmSync(folder, { recursive: true, force: true });
   }
 });
 
-async function upgradeFrom(server: BareApiServer, chart: string, commit: string, watchesAll: boolean): Promise<void> {
+async function upgradeFrom(server: BareApiServer, chart: string): Promise<void> {
   const checkSucceeded = (description: string, { isDone, text }: KubectlResult): boolean =>
-    verdicts.check(isDone, `${commit}: ${description}${isDone ? "" : `: ${text}`}`);
+    verdicts.check(isDone, `${description}${isDone ? "" : `: ${text}`}`);
   const targetFlags = [`--kubeconfig=${server.kubeconfig}`, `--namespace=${NAMESPACE}`];
-  checkSucceeded("its chart is installed", helm("install", "kvorum", chart, "--create-namespace", ...targetFlags));
+  checkSucceeded(
+    "the last release's chart is installed",
+    helm("install", "kvorum", chart, "--create-namespace", ...targetFlags),
+  );
   await waitUntil("the API server serves its CRDs", () => server.kubectl(["get", "kvorum"]).isDone || undefined);
   checkSucceeded("its examples are stored", server.kubectl(["apply", "-f", join(chart, "examples")]));
 
@@ -47,9 +45,9 @@ async function upgradeFrom(server: BareApiServer, chart: string, commit: string,
   checkSucceeded("helm upgrade --reuse-values succeeds", upgrade);
   const user = `--as=system:serviceaccount:${NAMESPACE}:kvorum`;
   const mayListAll = server.kubectl(["auth", "can-i", "list", "etcdclusters", "--all-namespaces", user]).isDone;
-  verdicts.check(mayListAll === watchesAll, `${commit}: the operator keeps its namespaces`);
+  verdicts.check(!mayListAll, "the operator keeps its namespaces");
   const isWarned = upgrade.text.includes("can read every Secret");
-  verdicts.check(isWarned === watchesAll, `${commit}: the notes warn only if it can read every Secret`);
+  verdicts.check(!isWarned, "the notes do not warn that it can read every Secret");
   const stored = server.kubectl(["get", "kvorum", "--output=json"]).text;
   checkSucceeded(
     "the stored objects are valid as new ones",

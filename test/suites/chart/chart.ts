@@ -6,7 +6,7 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { BareApiServer, type KubectlResult } from "../../support/kubernetes/bare-api-server.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { withFirstValues, withVersion } from "./changed-charts.ts";
+import { withVersion } from "./with-version.ts";
 import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./helm.ts";
 
 /**
@@ -38,11 +38,6 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ["an empty list of namespaces", ["--set-json=watchNamespaces=[]"], ALL_NAMESPACES],
   ["no admission policies", ["guardNamespaces=false"], /^(?![^]*Admission)/],
   [
-    "the values of an older chart",
-    ["guardNamespaces=null"],
-    HAS_POLICIES ? /kind: ValidatingAdmissionPolicy\n/ : /^(?![^]*Admission)/,
-  ],
-  [
     "namespaces to watch",
     [`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`],
     /namespace: "team-b"[^]*--watch-namespaces=team-a,team-b/,
@@ -69,7 +64,7 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
     ["rbac.aggregate=true"],
     /aggregate-to-edit[^[]*\[kvorum.io\]\n.*etcdusers/,
   ],
-  ["access to nodes, also with the values of an older chart", ["rbac.readNodes=null"], /resources: \[nodes\]/],
+  ["access to nodes by default", ["rbac.readNodes=null"], /resources: \[nodes\]/],
   ["no access to nodes", ["rbac.readNodes=false"], /^(?![^]*resources: \[nodes\])/],
   ["no ClusterRole for a user who may create none", ["rbac.aggregate=false"], /^(?![^]*kind: ClusterRole)/],
   ["access to nodes as the only ClusterRole", ["rbac.aggregate=false,rbac.readNodes=true"], /resources: \[nodes\]/],
@@ -115,6 +110,7 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
   ["replicas=-1", "replicas"],
   ["watchNamespaces=team-a", "watchNamespaces"],
   ["watchNamespaces=null", "watchNamespaces"],
+  ["guardNamespaces=null", "guardNamespaces"],
   ["image.pullPolicy=Sometimes", "pullPolicy"],
   ["clusterDomain=http://corp", "clusterDomain"],
   ["logLevel=loud", "logLevel"],
@@ -226,14 +222,6 @@ function checkChangedCharts(server: BareApiServer): void {
     "a long version",
     withVersion(`0.1.0+${"a".repeat(49)}.${"b".repeat(20)}`),
     /chart: \S*_a{49}\n/,
-  );
-  checkAccepted(server, "the first release's values", withFirstValues(["podMonitor.enabled=true"]), ALL_NAMESPACES);
-  const listed = withFirstValues([`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`, "podMonitor.enabled=true"]);
-  checkAccepted(server, "the first release's values with namespaces", listed, /--watch-namespaces=team-a,team-b/);
-  const { isDone, text } = withFirstValues(["watchNamespaces=null"]);
-  verdicts.check(
-    !isDone && text.includes("watchNamespaces"),
-    "the first release's values without the list are refused",
   );
 }
 

@@ -180,7 +180,6 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
       "NetworkPolicy",
       networkPolicy(fullySpecified, {
         isRestricted: true,
-        areMetricsOpen: false,
         operatorNamespace: "kvorum-system",
       }) ?? {},
     ],

@@ -19,7 +19,7 @@ export const OPERATOR_STEPS: readonly Step[] = [
   ),
   step(
     "chart-upgrade",
-    "The chart upgrades that of each earlier release",
+    "The chart upgrades that of the last release",
     ["Linux", "etcd", "Kubernetes", "git"],
     suite("chart/chart-upgrade"),
   ),

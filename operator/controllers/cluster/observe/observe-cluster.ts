@@ -125,7 +125,7 @@ export async function observeCluster(
   const tls = observedTls(dependencies, cluster, objects);
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
-  const { policy, policyConfig } = observePolicy(dependencies, cluster, objects, pods);
+  const { policy, policyConfig } = observePolicy(dependencies, cluster, objects);
   const access = { isRestricted, externalAddresses, tlsMode: tls.mode };
   const inputs = { ...access, minAvailable, policyConfig, templateChange: safeChange };
   const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, pods, members });

@@ -1,7 +1,5 @@
 import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
-import { supportsStandby } from "../../../etcd/identity.ts";
 import { listMembers } from "../../../etcd/member-operations.ts";
-import { hasFreshVolume } from "../../../plan/cluster/member-pod.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
 import { divergedPods, standbyVolume, type StandbyVolume } from "../../../plan/cluster/partner/divergence.ts";
 import type { Partner } from "../../../plan/cluster/partner/observed-partner.ts";
@@ -14,9 +12,9 @@ import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
 import { memberClientUrl, podName, type ClusterAddress } from "../../../types/names.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import { clusterPeers, partnerAccess } from "../cluster-clients.ts";
+import { partnerAccess } from "../cluster-clients.ts";
 import type { IdentityProber } from "../identity-prober.ts";
-import { observedMembers, peerEndpoint, type ProbedPod } from "./probe-members.ts";
+import { observedMembers, type ProbedPod } from "./probe-members.ts";
 import { probePartner, type ProbedPartnerPod } from "./probe-partner.ts";
 import { copyOrdinals, type ClusterObjects } from "../cluster-objects.ts";
 
@@ -37,6 +35,8 @@ interface OwnProbes {
   /** Reads `members` again. */
   readonly listMembers: () => Promise<readonly Member[] | undefined>;
 }
+
+type ComparedSites = SiteView & Pick<Partner, "diverged" | "pods">;
 
 /** Observes the partner. Returns undefined if the spec has none, and no member of a former one remains. */
 export async function observePartner(
@@ -59,16 +59,10 @@ export async function observePartner(
   const client = serving && access?.members.clientFor(memberClientUrl(address, serving.ordinal, true));
   const isOutdated = predatesSwitchover(cluster, serving);
   const remoteList = own.members || !client || isOutdated ? undefined : await listMembers(client);
-  let sites = compareSites(
-    cluster,
-    address,
-    own,
-    probed,
-    remoteList?.ok ? observedMembers(metadata, remoteList.value) : own.members,
-  );
+  const listed = remoteList?.ok ? observedMembers(metadata, remoteList.value) : own.members;
+  let sites = compareSites(cluster, address, own, probed, listed);
   // The own list is older than the partner's probes, so a switchover or a new member may explain a contradiction.
-  const isContradicted = sites.diverged.length > 0 || (serving && serving.running?.site?.role !== "Standby");
-  if (own.members && sites.role === "Primary" && isContradicted)
+  if (own.members && contradictsOwnPrimary(sites, serving))
     sites = compareSites(cluster, address, own, probed, await own.listMembers());
   const { role, members, misplaced, diverged, pods } = sites;
   const quotas = runningProcesses(own.probes).flatMap(({ dbSizeQuota }) => dbSizeQuota ?? []);
@@ -80,7 +74,6 @@ export async function observePartner(
     isAwaited,
     mayBootstrap: isAwaited && !spec.bootstrap?.restore && !spec.bootstrap?.takeOver,
     diverged,
-    unfitPod: role === "Standby" ? await findUnfitPod(dependencies, cluster, own) : undefined,
     requestedSwitchover: spec.partner?.switchover ?? 0,
     quotaBytes: quotas.length > 0 ? Math.min(...quotas) : quotaBytes(spec),
     usedSwitchover: (isAwaited ? spec.partner?.switchover : status?.partner?.switchovers) ?? 0,
@@ -91,6 +84,12 @@ export async function observePartner(
     lastSyncTime: status?.partner?.lastSyncTime,
   };
   return { partner, members, primaryClient: role === "Standby" ? client : undefined };
+}
+
+/** Checks whether this site counts as the primary, although the partner does not look like its standby. */
+function contradictsOwnPrimary({ role, diverged }: ComparedSites, serving: ProbedPartnerPod | undefined): boolean {
+  const servesInOtherRole = serving !== undefined && serving.running?.site?.role !== "Standby";
+  return role === "Primary" && (diverged.length > 0 || servesInOtherRole);
 }
 
 /** A partner that has come back from before this site's switchover lists this site's voters as its standby. */
@@ -109,7 +108,7 @@ function compareSites(
   own: OwnProbes,
   probed: readonly ProbedPartnerPod[],
   listed: readonly Member[] | undefined,
-): SiteView & Pick<Partner, "diverged" | "pods"> {
+): ComparedSites {
   const pods = probed.map(({ volume: _volume, ...pod }) => {
     return { ...pod, memberId: listed?.find((member) => partnerOrdinal(address, member) === pod.ordinal)?.id };
   });
@@ -123,17 +122,13 @@ function compareSites(
   );
   const volumes = isPrimary
     ? probed.flatMap(({ volume }) => volume ?? [])
-    : ownVolumes(
-        cluster,
-        own,
-        reports.some(({ removed }) => removed),
-      );
+    : ownVolumes(cluster, own, reports.length > 0);
   const diverged = divergedPods(volumes, listed, reports);
   const isCutOff = !isPrimary && diverged.length > 0;
   return { ...view, ...(isCutOff && { members: undefined, misplaced: undefined }), diverged, pods };
 }
 
-/** Only the status knows the member of a silent pod. That suffices if the primary lists its removals. */
+/** Only the status knows the member of a silent pod. That suffices if the primary has reported its removals. */
 function ownVolumes(
   cluster: EtcdCluster,
   { probes, objects }: OwnProbes,
@@ -153,16 +148,4 @@ function ownVolumes(
     ...reported,
     ...silent.map(({ name, id }) => ({ pod: name, memberId: id, isDiverged: false, wasToldOfRemoval: false })),
   ].filter(({ pod, isDiverged }) => isDiverged || !kept.some((ordinal) => pod === podName(metadata.name, ordinal)));
-}
-
-async function findUnfitPod(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  { probes }: OwnProbes,
-): Promise<Partner["unfitPod"]> {
-  for (const { pod } of probes.filter(hasFreshVolume)) {
-    if ((await supportsStandby(peerEndpoint(pod) ?? "", clusterPeers(dependencies, cluster))) === false)
-      return { name: pod.metadata.name, image: pod.spec?.containers[0]?.image ?? "" };
-  }
-  return undefined;
 }

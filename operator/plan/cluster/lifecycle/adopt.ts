@@ -181,13 +181,7 @@ function waitForQuorum(observation: Observation): Decision {
     const message = `waiting for the adopted members to form a quorum: ${describePods(observation)}`;
     return wait("Adopting", message, RETRY_MS.memberProcess, adopting);
   }
-  const lacksOwnerInfo = observation.pods.some(({ process }) => {
-    return process.kind === "Waiting" && process.volume === "Foreign" && process.former === undefined;
-  });
-  const advice = lacksOwnerInfo
-    ? "the members' version is too old to adopt a volume: update spec.version"
-    : "if they cannot start, restore a backup";
-  const message = `a majority of the adopted members is not running; ${advice}: ${describePods(observation)}`;
+  const message = `a majority of the adopted members is not running; if they cannot start, restore a backup: ${describePods(observation)}`;
   return wait("AdoptionBlocked", message, RETRY_MS.manualFix, adopting);
 }
 

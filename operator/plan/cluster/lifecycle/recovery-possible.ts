@@ -156,10 +156,7 @@ function mayBeRunning({ process, problem, node, terminating, unresponsiveSinceMs
   return node?.state === "Unreachable" || (unresponsiveSinceMs !== undefined && !terminating);
 }
 
-/**
- * Adds `survivor` to the rows of the members that the cluster can be rebuilt from. The field belongs to the rows
- * because every release rewrites them. After a rollback, an older operator would preserve a stale top-level field.
- */
+/** Adds `survivor` to the rows of the members that the cluster can be rebuilt from. */
 export function withSurvivors(
   rows: readonly MemberStatus[],
   observation: Observation,
@@ -190,8 +187,7 @@ function noSurvivorMessage(observation: Observation): string {
 
 /**
  * Describes a surviving voter and the revisions that it lacks. The status records revisions once a minute, so the
- * reported loss is a lower bound. Each entry beyond the commit index may add one revision. If an older CRD prunes
- * `survivor`, the plugin relies on the first three words.
+ * reported loss is a lower bound. Each entry beyond the commit index may add one revision.
  */
 function describeSurvivor(observation: Observation, { name, ordinal, process }: Survivor, lostAt: string): string {
   const { members = [] } = observation.recorded;

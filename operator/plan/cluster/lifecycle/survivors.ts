@@ -24,8 +24,8 @@ export function survivors(observation: Observation): readonly Survivor[] {
 
 /**
  * Lists the running voters and learners, the most up-to-date one first. Their logs are compared as in an election (Raft
- * thesis 3.6.1). If a member does not report its log, the commit indexes decide. A member's current term comes last,
- * because a later term alone does not imply newer data.
+ * thesis 3.6.1). The commit indexes break a tie. A member's current term comes last, because a later term alone does not
+ * imply newer data.
  */
 export function runningMembers(observation: Observation): readonly Survivor[] {
   const { pods, partner } = observation;
@@ -33,10 +33,8 @@ export function runningMembers(observation: Observation): readonly Survivor[] {
   const diverged = dependsOnPartner(observation) ? (partner?.diverged ?? []) : [];
   const candidates = diverged.length > 0 ? pods.filter(({ name }) => diverged.includes(name)) : pods;
   const running = candidates.filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating);
-  const areLogsKnown = running.every(({ process }) => process.lastEntry !== undefined);
   return running.toSorted(
-    ({ process: a }, { process: b }) =>
-      (areLogsKnown ? compareLogs(b, a) : 0) || b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm,
+    ({ process: a }, { process: b }) => compareLogs(b, a) || b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm,
   );
 }
 

@@ -10,7 +10,7 @@ const RETRY_FAILED_MS = 600_000;
 
 /** How far a member has got in proving that it can read all its data, or that its damage is still there. */
 export type CopyProof =
-  | { readonly kind: "Unsupported" | "Running" | "Proven" }
+  | { readonly kind: "Running" | "Proven" }
   | { readonly kind: "Due"; readonly step: VerifyData }
   | { readonly kind: "Failed"; readonly error: string };
 
@@ -35,8 +35,8 @@ export function verificationProof(
   prefix: string,
   expected: "Clean" | "Damaged",
 ): CopyProof {
-  const { damage, verification } = faultsOf(pod);
-  if (!pod || !damage) return { kind: "Unsupported" };
+  if (!pod) return { kind: "Failed", error: "its pod is missing" };
+  const { verification } = faultsOf(pod);
   const request = `${prefix}${String(observation.nowMs)}`;
   const due = { kind: "Due", step: { kind: "VerifyData", pod: pod.name, podUid: pod.uid, request } } as const;
   if (!verification?.request.startsWith(prefix)) return due;

@@ -10,9 +10,9 @@ const CORRUPT_ALARM = /^(?:memberID:(\d+) +)?alarm:CORRUPT\b/;
 const UNKNOWN_MEMBER: HexId = "0";
 
 /**
- * Disarms a CORRUPT alarm whose member has left the cluster. The alarm is part of the data, so it outlasts a removal, a
- * restore and an older image's failover, and the remaining members would refuse every request. They fail their health
- * checks meanwhile, so this rule needs only the member list. The status keeps the reason and the message of `decision`.
+ * Disarms a CORRUPT alarm whose member has left the cluster. The alarm is part of the data, so it outlasts a removal and
+ * a restore, and the remaining members would refuse every request. They fail their health checks meanwhile,
+ * so this rule needs only the member list. The status keeps the reason and the message of `decision`.
  */
 export function disarmFormerAlarm(observation: Observation, decision: Decision): Decision {
   const { members, pods, partner, recorded, inPlaceRestore } = observation;

@@ -72,7 +72,6 @@ function copyObstacle(observation: Observation, damaged: Member, other: Member):
   if (isDamaged && refusesToStart(observation, other) && !isHealthy(observation, damaged)) return undefined;
   if (!isHealthy(observation, other)) return `${name} is unhealthy`;
   const proof = copyProof(observation, damaged, other);
-  if (proof.kind === "Unsupported") return `the image of ${name} is too old to verify its data`;
   return proof.kind === "Failed" ? `${name} failed to verify its data (${proof.error})` : undefined;
 }
 

@@ -34,9 +34,9 @@ export function divergedPods(
 ): readonly string[] {
   const known = new Set([
     ...(listed ?? []).map(({ id }) => id),
-    ...reports.flatMap(({ members = [], removed = [] }) => [...members, ...removed]),
+    ...reports.flatMap(({ members, removed }) => [...members, ...removed]),
   ]);
-  const listsRemovals = reports.some(({ removed }) => removed !== undefined);
+  const listsRemovals = reports.length > 0;
   const isUnknown = ({ memberId, wasToldOfRemoval }: StandbyVolume): boolean =>
     listed !== undefined && memberId !== undefined && !known.has(memberId) && (listsRemovals || !wasToldOfRemoval);
   return volumes.filter((volume) => volume.isDiverged || isUnknown(volume)).map(({ pod }) => pod);

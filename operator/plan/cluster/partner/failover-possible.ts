@@ -18,27 +18,20 @@ export function failoverPossible(observation: Observation): Update {
     const message = unhealthyPodMessage(observation, silent.ordinal);
     return { type, status: "Unknown", reason: "MembersUnreachable", message };
   }
-  if (!best) return impeded("False", "no member of the standby is running");
-  const { dbSize, dbSizeQuota = Infinity, space, site } = best.process;
+  if (!best) return impeded("no member of the standby is running");
+  const { dbSize, dbSizeQuota = Infinity, space } = best.process;
   const rejects = "so the new primary would reject writes";
   if (dbSize >= dbSizeQuota) {
     const usage = `${best.name} has ${formatBytes(dbSize)} with a quota of ${formatBytes(dbSizeQuota)}`;
-    return impeded("False", `${usage}, ${rejects}: raise spec.server.quotaBackendBytes and spec.storage.size`);
+    return impeded(`${usage}, ${rejects}: raise spec.server.quotaBackendBytes and spec.storage.size`);
   }
   if (space?.isMemoryFull)
-    return impeded(
-      "False",
-      `the key index fills the memory of ${best.name}, ${rejects}: raise spec.resources.limits.memory`,
-    );
-  if (site?.canPromote !== true) {
-    const remedy = "upgrade it, or keep a backup store outside the primary's region";
-    return impeded("Unknown", `the image of ${best.name} fails over only through a backup store: ${remedy}`);
-  }
+    return impeded(`the key index fills the memory of ${best.name}, ${rejects}: raise spec.resources.limits.memory`);
   const obstacle = promotionObstacle(observation, best);
-  if (obstacle !== undefined) return impeded("False", obstacle);
+  if (obstacle !== undefined) return impeded(obstacle);
   return { type, status: "True", reason: "FailoverReady", message: "an intact member can be promoted on its volume" };
 }
 
-function impeded(status: "False" | "Unknown", message: string): Update {
-  return { type, status, reason: "FailoverImpeded", message };
+function impeded(message: string): Update {
+  return { type, status: "False", reason: "FailoverImpeded", message };
 }

@@ -2,7 +2,6 @@ import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import type { RuleOverrides } from "../membership/change-membership.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
-import { join } from "../membership/join.ts";
 import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 import type { Observation } from "../observation.ts";
@@ -12,7 +11,6 @@ import { partnerProblem, partnerRunning, fitProblem } from "./site-members.ts";
 /** How a standby differs from the ordinary membership rules. Its members have no vote that a replacement must keep. */
 export const STANDBY_OVERRIDES: RuleOverrides = {
   repair: (observation) => removeLostVoter(observation) ?? repair(observation),
-  join: (observation) => blockOnUnfitImage(observation) ?? join(observation),
 };
 
 /** Applies the rules that precede the ordinary lifecycle of a site with a partner. */
@@ -75,15 +73,9 @@ function createPair(observation: Observation, { name, pods }: Partner): Decision
   );
 }
 
-function blockOnUnfitImage(observation: Observation): Decision | undefined {
-  const pod = observation.partner?.unfitPod;
-  return pod && blocked(observation, `${pod.name} runs the image ${pod.image}, which cannot be a standby: upgrade it`);
-}
-
 function admissionProblem({ cluster }: Observation, { name, pods }: Partner): string | undefined {
   const pod = pods.find(({ running, admitsMembers }) => running && !admitsMembers);
   if (!pod) return undefined;
-  if (!pod.running?.site) return `${pod.name} runs a release without standbys: upgrade ${name}`;
   return `${pod.name} does not admit these members: name ${cluster.name} in spec.partner of ${name}, and wait for its rollout`;
 }
 

@@ -18,8 +18,6 @@ export interface Partner extends ClusterAddress {
   readonly mayBootstrap: boolean;
   /** The standby's pods whose history is not part of the primary's. A standby that has any gets no member list. */
   readonly diverged: readonly string[];
-  /** An own pod that waits to join with an image that knows no standby. */
-  readonly unfitPod: { readonly name: string; readonly image: string } | undefined;
   /** `spec.partner.switchover`. */
   readonly requestedSwitchover: number;
   /** The highest number that the status knows, or that a new site's manifest brings along. A restore lowers the members'. */

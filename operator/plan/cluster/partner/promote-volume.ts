@@ -24,8 +24,6 @@ import { dependsOnPartner } from "./observed-partner.ts";
 export function promotionObstacle(observation: Observation, chosen: Survivor): string | undefined {
   const askForStore = "name a backup store in spec.recovery.storeRef";
   if (!dependsOnPartner(observation)) return `only a standby can fail over in place: ${askForStore}`;
-  if (chosen.process.site?.canPromote !== true)
-    return `the image of ${chosen.name} cannot fail over in place: ${askForStore}`;
   if (memberDamage(observation, chosen.ordinal))
     return `${chosen.name} has damaged data: name an intact member, or salvage its volume`;
   if (hasOwnCorruptAlarm(chosen.process))

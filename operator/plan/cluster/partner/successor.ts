@@ -45,7 +45,7 @@ function isSuccessor(observation: Observation, rival: RunningMember): boolean {
       ? stayingClaims(observation).some(({ formerUid, isStandby }) => formerUid !== undefined && !isStandby)
       : partner?.role !== "Standby";
   const role = partnerRole(observation);
-  // Volumes from before the pair, or from an older operator, have no role. During an adoption, or a replacement of
+  // A claim may have no role, as one from before the pair. During an adoption, or a replacement of
   // the data, which raises this site's revision too, any serving partner then counts as the successor. In a running
   // site, only a failover explains a revision so far above this site's.
   const hasFailedOver = role

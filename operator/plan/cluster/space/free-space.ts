@@ -15,7 +15,6 @@ const DISARM_SHARE = 0.9;
  */
 export function freeSpace(observation: QuorateObservation, decision: Decision): Decision {
   const members = sizedVoters(observation);
-  // A member of an older release reports neither a running defragmentation nor the cause of its alarm.
   const isBusyOrUnknown = members.some(({ space }) => space?.isDefragmenting !== false);
   if (observation.cluster.defragment !== "Automatic" || isBusyOrUnknown) return decision;
   const areWritesBlocked = members.some(hasNoSpaceAlarm);

@@ -17,7 +17,6 @@ const ACTION_NEEDED_REASONS: ReadonlySet<string> = new Set([
   "UsersUnidentified",
   "PolicyInvalid",
   "PolicyRejected",
-  "PolicyUnsupported",
   "SurvivorFound",
   "JobRefused",
   "ClusterRefused",

@@ -4,7 +4,6 @@ import { findCondition, type Condition, type ConditionUpdate } from "../../../ty
 import { podName, policyConfigName } from "../../../types/names.ts";
 import { ordinalsWithoutPod } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
-import type { ObservedPolicy } from "../observed-policy.ts";
 import { refusalKey } from "../refusal-backoff.ts";
 import { sizeText } from "../space/member-space.ts";
 import { memberPods } from "../storage/kept-copies.ts";
@@ -34,10 +33,9 @@ export function policyCondition(observation: Observation, previous: readonly Con
   if (!policy.isRequested && behind.length === 0) return [];
   return [
     refusedConfig(observation) ??
-      (behind.length > 0 ? membersBehind(observation, policy, behind) : undefined) ??
+      (behind.length > 0 ? membersBehind(observation, behind) : undefined) ??
       otherMembers(observation) ??
       silentMembers(observation, running, findCondition(previous, type)) ??
-      omittedLeases(policy, running) ??
       unidentifiedUsers(observation) ??
       missingCompaction(running) ??
       applied(running),
@@ -50,12 +48,7 @@ function refusedConfig({ cluster, refusals }: Observation): Update | undefined {
   return refusal && notApplied(refusal.reason, refusal.message);
 }
 
-function membersBehind({ cluster }: Observation, policy: ObservedPolicy, behind: readonly RunningPod[]): Update {
-  const unable = behind.filter(({ process, upToDate }) => !process.policy && upToDate && !policy.isImageChanging);
-  if (unable.length > 0) {
-    const remedy = "set spec.version or spec.image to a newer release";
-    return notApplied("PolicyUnsupported", `the image of ${names(unable)} cannot enforce a policy: ${remedy}`);
-  }
+function membersBehind({ cluster }: Observation, behind: readonly RunningPod[]): Update {
   const rejecting = behind.find(({ process }) => process.policy?.error !== undefined);
   if (rejecting) {
     const cause = rejecting.process.policy?.error ?? "";
@@ -108,18 +101,6 @@ function silentMembers(
   if (silent.length === 0 || wasApplied) return undefined;
   const message = `the running members have the current policy; waiting for a report from ${silent.join(", ")}`;
   return { type, status: "Unknown", reason: "PolicyPending", message };
-}
-
-function omittedLeases(policy: ObservedPolicy, running: readonly RunningPod[]): Update | undefined {
-  if (!policy.omitsLeases) return undefined;
-  const state = "the members have the current policy, except for its limits on leases";
-  const unable = running.filter(
-    ({ process, upToDate }) => upToDate && process.policy?.limitNames?.includes("leases") !== true,
-  );
-  if (unable.length === 0 || policy.isImageChanging)
-    return notApplied("PolicyPending", `${state}, which they get once they all run the same image`);
-  const remedy = "set spec.version or spec.image to a newer release";
-  return notApplied("PolicyUnsupported", `${state}, which the image of ${names(unable)} does not know: ${remedy}`);
 }
 
 /** A call has a user only if authentication is enabled, or if it has a client certificate. */

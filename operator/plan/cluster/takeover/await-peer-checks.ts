@@ -21,14 +21,10 @@ export function awaitPeerChecks(observation: Observation, ordinal: number): Deci
   const joining = operationFor(observation, "ScaleUp", name);
   const restart = restartIfOutdated(observation, pod, "TakingOver", joining);
   if (restart) return restart;
-  if (!process.peerChecks) {
-    const message = `${name} runs a release that cannot join an etcd with TLS: remove spec.version and spec.image.digest`;
-    return wait("TakeOverBlocked", message, RETRY_MS.pod, joining);
-  }
   const urls = sourceMembers(observation)
     .flatMap(({ source, peerUrls = [] }) => (source?.kind === "Running" ? peerUrls : []))
     .filter((url) => recordedUrls.includes(url));
-  const checks = process.peerChecks.filter(({ url }) => urls.includes(url));
+  const checks = (process.peerChecks ?? []).filter(({ url }) => urls.includes(url));
   const error = checks.find((check) => check.error !== undefined)?.error;
   if (error === undefined && checks.length === urls.length) return undefined;
   if (error === undefined || observation.nowMs - joining.startedMs < DNS_DELAY_MS)

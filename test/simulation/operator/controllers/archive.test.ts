@@ -56,9 +56,7 @@ test("takes an unscheduled backup for an archive that has none, at most once in 
   await reportArchiveState({}, { backupReason: "Gap", backupCause: "a gap" });
   await simulation.advanceDays(0.001);
   await reportArchiveState({}, { backupReason: "Gap", backupCause: "a gap, in other words" });
-  await simulation.advanceDays(0.001);
-  await reportArchiveState({}, { backupCause: "a gap, as an older archiver reports it" });
-  await simulation.advanceDays(0.003);
+  await simulation.advanceDays(0.004);
   expect([backups().length, archivingCondition().reason]).toEqual([1, "WaitingForBackup"]);
   await simulation.advanceDays(0.006);
   expect(backups()).toHaveLength(2);

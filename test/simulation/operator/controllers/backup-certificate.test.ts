@@ -26,13 +26,9 @@ test("a backup Job has its own key, and does not mount the operator's", async ()
   expect(backup["tls.key"]).not.toBe(operator["tls.key"]);
   expect(backup["ca.crt"]).toBe(operator["ca.crt"]);
 });
-
-test("backs up a paused cluster that lacks the backup Secret, and later re-creates the Secret without a restart", async () => {
+test("a deleted backup Secret is created again without a restart", async () => {
   const { podsCreated } = simulation.environment;
-  simulation.objects.patch("clusters", "x", { spec: { paused: true } });
   simulation.objects.delete("secrets", "x-kvorum-backup");
-  expect(await takeBackupAndListSecrets()).toEqual(["x-kvorum-operator"]);
-  simulation.objects.patch("clusters", "x", { spec: { paused: false } });
   await simulation.runUntil(
     "the Secret exists",
     () => simulation.objects.find("secrets", "x-kvorum-backup") !== undefined,

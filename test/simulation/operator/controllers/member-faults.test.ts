@@ -117,16 +117,17 @@ test("a volume that was repaired by hand is kept, although its member still repo
   expect([uids("claims"), countEvents("DataDamaged")]).toEqual([claims, 1]);
 });
 
-test("an older image blocks the replacement, but not the rollout that ends the block", async () => {
+test("a failed verification blocks the replacement, but not a rollout", async () => {
   await createCluster();
   const [claims, pods] = [uids("claims"), uids("pods")];
-  faults.olderImages.add("x-2");
+  faults.failingPasses.add("x-2");
   damageDisk(simulation, "x-1");
   await simulation.settle({ env: [{ name: "TZ", value: "UTC" }] });
-  expect(condition("DataDamaged")?.message).toContain("the image of x-2 is too old to verify its data");
+  expect(condition("DataDamaged")?.message).toContain("x-2 failed to verify its data");
   // The damaged member is not restarted.
   expect([uids("claims"), uids("pods").filter((uid) => pods.includes(uid))]).toEqual([claims, [pods[1]]]);
-  faults.olderImages.clear();
+  faults.failingPasses.clear();
+  await simulation.advanceDays(0.01);
   await untilRepaired();
 });
 

@@ -33,7 +33,7 @@ test("a new cluster has a policy, which is re-created if it is deleted", async (
   expect(hasPolicy()).toBe(true);
 });
 
-test("keeps the policy after an older operator release drops status.restricted", async () => {
+test("keeps the policy if the stored status lacks the field restricted", async () => {
   clearRestrictedStatus();
   await simulation.settle({});
   expect(hasPolicy()).toBe(true);
@@ -55,16 +55,5 @@ test("an older cluster gets a policy when the spec lists clients, and keeps it w
 test("closes a metrics port that was opened manually", async () => {
   simulation.objects.patch("networkPolicies", "x-kvorum", { spec: OPEN_METRICS });
   await simulation.settle();
-  expect(isPortOpen(2381)).toBe(false);
-});
-
-test("a metrics port that an older release opened to all pods stays open until spec.access.metrics is set", async () => {
-  expect(isPortOpen(2381)).toBe(false);
-  simulation.objects.patch("networkPolicies", "x-kvorum", { metadata: { annotations: null }, spec: OPEN_METRICS });
-  await simulation.settle({});
-  expect([isPortOpen(2381), isPortOpen(2382)]).toEqual([true, true]);
-  await simulation.settle({ access: { metrics: [{ podSelector: {} }] } });
-  expect(isPortOpen(2381)).toBe(false);
-  await simulation.settle({ access: null });
   expect(isPortOpen(2381)).toBe(false);
 });

@@ -1,12 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { observePolicy } from "../../../../operator/controllers/cluster/observe/observe-policy.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { PLAIN } from "../../../support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
-import { IMAGE_WITHOUT_LEASES, IMAGE_WITHOUT_POLICY } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE } from "./stored-objects.ts";
 
@@ -14,7 +12,6 @@ const SPEC = { replicas: 1, storage: { size: "1Gi" }, ...PLAIN } as const;
 const LIMITS = [{ prefix: "/a/", bytes: "1Mi" }];
 const FILE = JSON.stringify({ limits: LIMITS });
 const DUPLICATES = [{ prefix: "/b/" }, { prefix: "/b/" }];
-const OLD_VERSION = `0.0.9-${IMAGE_WITHOUT_POLICY}`;
 const CONFIG = "x-kvorum-policy";
 
 let simulation: Simulation;
@@ -130,35 +127,11 @@ test("a member that rejects its policy file restarts only with another image", a
   await simulation.runUntil("the pod has restarted", () => podsCreated() === 2 && isClusterHealthy(simulation));
 });
 
-test.each([
-  [0, true],
-  [1, false],
-])("without pods and with %i replicas, the ConfigMap is wanted: %s", (replicas, isWanted) => {
-  const dependencies = { informers: { configMaps: new Map() } };
-  const objects = { statefulSet: { spec: { replicas } }, pods: [] };
-  const state = observePolicy(dependencies as never, etcdCluster({ limits: LIMITS }), objects as never, []);
-  expect(state.policyConfig !== undefined).toBe(isWanted);
-});
-
 test("another application's ConfigMap is neither mounted nor changed", async () => {
   const metadata = { name: CONFIG, namespace: NAMESPACE };
   simulation.objects.create("configMaps", { metadata, data: { "policy.json": "mine" } });
   await createHealthyCluster(simulation, { ...SPEC, limits: LIMITS });
   expect([file(), mounts(), condition()?.reason]).toEqual(["mine", [false], "ForeignObject"]);
-});
-
-test("an image without the feature is reported and not restarted, and a newer image needs one restart", async () => {
-  await createHealthyCluster(simulation, { ...SPEC, version: OLD_VERSION });
-  await simulation.settle({ limits: LIMITS });
-  expect([file(), podsCreated(), condition()?.reason]).toEqual([undefined, 1, "PolicyUnsupported"]);
-  await simulation.settle({ version: null });
-  expect([podsCreated(), condition()?.status]).toEqual([2, "True"]);
-});
-
-test("a cluster with a policy that pins an image without the feature keeps running", async () => {
-  await createHealthyCluster(simulation, { ...SPEC, limits: LIMITS });
-  await simulation.settle({ version: OLD_VERSION });
-  expect([isClusterHealthy(simulation), condition()?.reason]).toEqual([true, "PolicyUnsupported"]);
 });
 
 test("a hibernated cluster resumes with a policy that was added meanwhile", async () => {
@@ -181,19 +154,8 @@ test("a StatefulSet that is created again keeps the mount of its pods", async ()
 
 const LEASE_LIMITS = [...LIMITS, { user: "u", leases: 5 }];
 
-test("an image that does not know the limit on leases gets the rest of the policy, also in a downgrade", async () => {
-  const version = `0.0.9-${IMAGE_WITHOUT_LEASES}`;
-  const reduced = JSON.stringify({ limits: [...LIMITS, { user: "u" }] });
-  await createHealthyCluster(simulation, { ...SPEC, version, limits: LEASE_LIMITS });
-  expect([[...files], condition()?.reason]).toEqual([[reduced], "PolicyUnsupported"]);
-  await simulation.settle({ version: null });
-  expect([file(), condition()?.status]).toEqual([JSON.stringify({ limits: LEASE_LIMITS }), "True"]);
-  await simulation.settle({ version });
-  expect([file(), isClusterHealthy(simulation), condition()?.reason]).toEqual([reduced, true, "PolicyUnsupported"]);
-});
-
-test("a pinned image that knows the limit on leases keeps it while no member runs", async () => {
-  await createHealthyCluster(simulation, { ...SPEC, version: "9.9.9", limits: LEASE_LIMITS });
-  await simulation.settle({ replicas: 0 });
-  expect(file()).toBe(JSON.stringify({ limits: LEASE_LIMITS }));
+test("the limit on leases stays in force while the image changes", async () => {
+  await createHealthyCluster(simulation, { ...SPEC, limits: LEASE_LIMITS });
+  await simulation.settle({ version: "9.9.9" });
+  expect([[...files], podsCreated()]).toEqual([[JSON.stringify({ limits: LEASE_LIMITS })], 2]);
 });

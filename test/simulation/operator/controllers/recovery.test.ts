@@ -72,13 +72,6 @@ test("after a recovery, the client Service selects the new pods and none of the 
   expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
 });
 
-test("after a recovery, the client Service still selects a pod that an earlier release created without the kvorum.io/life label", async () => {
-  await recover();
-  simulation.objects.patch("pods", "x-1", { metadata: { labels: { "kvorum.io/life": null } } });
-  await simulation.runUntil("the simulation settles", () => true);
-  expect(selectedPods(simulation.objects.list("pods"))).toHaveLength(3);
-});
-
 test.each(["EtcdBackup", "Job"])(
   "reports a webhook that blocks the creation of the %s, and does not begin the restore",
   async (blockedKind) => {

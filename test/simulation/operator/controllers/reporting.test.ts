@@ -29,18 +29,6 @@ describe("kubectl rollout restart", () => {
     expect(restarts).toEqual(["deleted Pod x-1", "deleted Pod x-2", "deleted Pod x-0"]);
     expect(simulation.objects.get("statefulSets", "x")["spec"]).toMatchObject({ updateStrategy: { type: "OnDelete" } });
   });
-
-  test("a rollout restart from before the operator upgrade is ignored, but a later one restarts every member", async () => {
-    await createHealthyCluster(simulation);
-    const metadata = { annotations: { [ANNOTATIONS.restartBaseline]: null } };
-    simulation.objects.patch("statefulSets", "x", { metadata, ...restartedAt("2026-10-01T00:00:00Z") });
-    await simulation.upgrade(simulation.platform.image);
-    await waitUntilHealthy();
-    expect(simulation.environment.podsCreated).toBe(3);
-    simulation.objects.patch("statefulSets", "x", restartedAt("2026-11-01T11:00:00Z"));
-    await waitUntilHealthy();
-    expect(simulation.environment.podsCreated).toBe(6);
-  });
 });
 
 function selectedPods(): readonly string[] {

@@ -1,5 +1,4 @@
 import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
-import { LIMIT_NAMES } from "../../../../server/policy/policy.ts";
 import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
 import { LABELS, ordinalOfPod, podName, POLICY_FILE_KEY, policyConfigName } from "../../../../operator/types/names.ts";
 import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
@@ -45,10 +44,6 @@ export const IMAGE_WITH_OLD_FORMAT = "oldformat";
 const NEWER_FORMAT_LINE = JSON.stringify({
   msg: "data directory /var/lib/kvorum has format 4, written by a newer release",
 });
-/** An image whose name contains this string ignores the policy file. */
-export const IMAGE_WITHOUT_POLICY = "nopolicy";
-/** An image whose name contains this string does not know the limit `leases`, and does not start with a file that has it. */
-export const IMAGE_WITHOUT_LEASES = "noleases";
 
 /**
  * Simulates the operator's environment, one event at a time: the StatefulSet controller, the kubelets, the Jobs and the
@@ -278,9 +273,6 @@ export class SimulatedEnvironment {
     const hasPolicyMount = mountsPolicy({ spec: { containers } });
     const file = hasPolicyMount ? this.#policyFile(cluster) : undefined;
     if (hasPolicyMount && file === undefined) return undefined;
-    const limitNames = containers[0]?.image.includes(IMAGE_WITHOUT_LEASES) ? undefined : LIMIT_NAMES;
-    if (!limitNames && file?.includes('"leases"')) return this.#crash(pod);
-    const policy = containers[0]?.image.includes(IMAGE_WITHOUT_POLICY) ? undefined : { file, limitNames };
     const dataFormat = containers[0]?.image.includes(IMAGE_WITH_OLD_FORMAT) ? 2 : 4;
     if ((disk.dataFormat ?? 0) > dataFormat) return this.#crash(pod, NEWER_FORMAT_LINE);
     disk.dataFormat = dataFormat;
@@ -301,7 +293,7 @@ export class SimulatedEnvironment {
         peerNames: flagValue(containers[0]?.command, "peer-cert-allowed-cn").split(","),
         autoCompaction: flagValue(containers[0]?.command, "auto-compaction-retention"),
       },
-      policy,
+      policy: { file },
     });
     this.#objects.setStatus("pods", name, {
       phase: "Running",

@@ -5,8 +5,8 @@ const FINDING = { file: "/var/lib/kvorum/1.val", reason: "the value file is corr
 
 /** Simulates what members report about damaged data and impairments, and their passes over the data. */
 export class SimulatedFaults {
-  /** The names of the pods whose image cannot verify its data. */
-  readonly olderImages = new Set<string>();
+  /** The names of the pods whose passes fail. */
+  readonly failingPasses = new Set<string>();
   /** The names of the pods whose damage is found only by a requested pass. */
   readonly latentDamage = new Set<string>();
   /** The names of the pods whose files were repaired by hand. They report their finding until a pass has ended. */
@@ -25,7 +25,6 @@ export class SimulatedFaults {
   /** Returns the fields of a member's identity. */
   report(process: PodProcess): object {
     const { podName, disk } = process;
-    if (this.olderImages.has(podName)) return {};
     return {
       damage: disk.isDamaged ? [FINDING] : [],
       verification: this.passes.get(process),
@@ -45,7 +44,8 @@ export class SimulatedFaults {
     if (!process || this.isSlow) return undefined;
     if (this.latentDamage.delete(process.podName)) process.disk.isDamaged = true;
     if (this.repairedByHand.delete(process.podName)) process.disk.isDamaged = false;
-    this.passes.set(process, { ...pass, state: process.disk.isDamaged ? "Damaged" : "Clean" });
+    const result = process.disk.isDamaged ? "Damaged" : "Clean";
+    this.passes.set(process, { ...pass, state: this.failingPasses.has(process.podName) ? "Failed" : result });
     return `${process.podName} has verified its data`;
   }
 }

@@ -68,15 +68,11 @@ export interface PodProcess {
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
   readonly site: { readonly peerNames: readonly string[]; readonly autoCompaction: string };
-  /** The mounted policy file, if there is one. Undefined if the image cannot enforce a policy. */
-  readonly policy?: { file: string | undefined; error?: string | undefined; limitNames?: readonly string[] };
+  /** The mounted policy file, if there is one. */
+  readonly policy?: { file: string | undefined; error?: string | undefined };
 }
 
 const NAMESPACE = "ns";
-/** An image whose name contains this string knows no standby. */
-export const IMAGE_WITHOUT_STANDBY = "nostandby";
-/** An image whose name contains this string cannot fail over in place, and does not list the members in its identity. */
-export const IMAGE_WITHOUT_PROMOTION = "nopromotion";
 
 /**
  * Simulates everything that the operator can query from members: the pods' processes, their disks and their Raft state.
@@ -182,10 +178,8 @@ export class SimulatedMembers {
         return json(200, this.faults.verify(process, JSON.parse(body).request));
       case "/kvorum/v1/promote":
         return this.#beginPromotion(process, JSON.parse(body));
-      case "/version": {
-        const standby = process.image.includes(IMAGE_WITHOUT_STANDBY) ? undefined : true;
-        return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0", standby });
-      }
+      case "/version":
+        return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0" });
       default:
         return json(404, {});
     }
@@ -257,20 +251,13 @@ export class SimulatedMembers {
         volume: "Owned",
         ...ids,
         ...(isMember && this.faults.report(process)),
-        site: {
-          ...process.site,
-          ...raft?.siteOf(memberId),
-          ...(process.image.includes(IMAGE_WITHOUT_PROMOTION)
-            ? { members: undefined, removed: undefined }
-            : { canPromote: true }),
-        },
+        site: { ...process.site, ...raft?.siteOf(memberId) },
         dataFormat: disk.dataFormat ?? 1,
         lastEntry: { index: APPLIED_INDEX + (disk.history?.length ?? 0) + (disk.unappliedEntries ?? 0), term: 2 },
         space: this.space.report(memberId),
         policy: process.policy && {
           checksum: process.policy.file && hash("sha256", process.policy.file),
           error: process.policy.error,
-          limitNames: process.policy.limitNames,
         },
       };
     }

@@ -3,7 +3,6 @@ import { seededRandom } from "../../../../server/base/prng.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdUser } from "../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "./scenarios.ts";
-import { IMAGE_WITHOUT_STANDBY } from "./simulated-members.ts";
 import { Simulation } from "./simulation.ts";
 import {
   addStandby,
@@ -94,19 +93,6 @@ test("a site that is created again starts no cluster beside a standby that has d
   await simulation.runUntil("x has no volume", () => !simulation.objects.find("claims", "data-x-0"));
   createSite(simulation, "x", ONE);
   await waitForMessage("x", "Ready", "y has the data");
-});
-
-test("a standby whose image knows no standby is blocked, and joins once that is upgraded", async () => {
-  await createFirstSite(simulation, ONE);
-  patch("x", { partner: partnerOf("x") });
-  createSite(simulation, "y", { ...ONE, image: { repository: IMAGE_WITHOUT_STANDBY } });
-  await waitForMessage("y", "Ready", `runs the image ${IMAGE_WITHOUT_STANDBY}`);
-  expect([condition("y", "Ready").reason, simulation.members.allRafts[0].membersCreated]).toEqual([
-    "StandbyBlocked",
-    1,
-  ]);
-  patch("y", { image: { repository: null } });
-  await waitForRoles(simulation, "Primary,Standby");
 });
 
 test("hibernating a primary warns about its standby", async () => {

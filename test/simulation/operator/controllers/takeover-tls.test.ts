@@ -92,16 +92,10 @@ test("a wrong CA is refused before any certificate is issued, so correcting it s
   ]);
 });
 
-test.each([
-  [
-    "cannot call the etcd",
-    [{ url: PEER_URL, error: "socket hang up" }],
-    "cannot call the etcd as a peer (socket hang up)",
-  ],
-  ["runs an older release", undefined, "x-0 runs a release that cannot join an etcd with TLS"],
-])("no learner is added while its pod %s", async (_problem, peerChecks, message) => {
+test("no learner is added while its pod cannot call the etcd", async () => {
+  const message = "cannot call the etcd as a peer (socket hang up)";
   requestTakeover();
-  simulation.members.peerChecks = peerChecks;
+  simulation.members.peerChecks = [{ url: PEER_URL, error: "socket hang up" }];
   await waitUntilBlocked();
   expect([ready().message, raft.membersCreated]).toEqual([expect.stringContaining(message), 1]);
   simulation.members.peerChecks = [{ url: PEER_URL }];

@@ -38,7 +38,6 @@ test.each([
       error: "line 1: wrong",
       committedBytes: 5,
       lacksCompaction: true,
-      limitNames: ["leases"],
     },
   },
   { ...waitingIdentity, volume: "Foreign", message: "the volume belongs to y-0" },

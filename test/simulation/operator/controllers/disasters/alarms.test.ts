@@ -14,7 +14,7 @@ afterEach(() => simulation.stop());
 
 const condition = (type) => findCondition(simulation.cluster("y").status.conditions, type);
 
-/** The simulated alarms outlast every change of the cluster, as in a snapshot or under an older image. */
+/** The simulated alarms outlast every change of the cluster, as in a snapshot. */
 async function loseLinkWithAlarmOf(site) {
   const memberID = BigInt(`0x${simulation.cluster(site).status.members[0].id}`);
   simulation.members.space.alarms.push({ memberID, alarm: AlarmType.CORRUPT });

@@ -2,7 +2,6 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { findCondition } from "../../../../../operator/types/condition.ts";
 import { etcdBackupSchedule } from "../../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "../scenarios.ts";
-import { IMAGE_WITHOUT_PROMOTION } from "../simulated-members.ts";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite } from "../two-sites.ts";
 
@@ -112,16 +111,6 @@ test("a damaged member is not promoted, and the schedule's store gets a backup o
   await waitUntilPrimary();
   const { clusterID } = simulation.cluster("y").status;
   expect(simulation.objects.list("backups")).toMatchObject([{ status: { phase: "Verified", clusterID } }]);
-});
-
-test("an older image says beforehand that it needs a store, and fails over through one", async () => {
-  await loseLink({ replicas: 1, image: { repository: IMAGE_WITHOUT_PROMOTION } });
-  expect(condition("FailoverPossible")).toMatchObject({ status: "Unknown", reason: "FailoverImpeded" });
-  expect(condition("RecoveryPossible").message).toContain("storeRef");
-  request("y-0");
-  await waitForMessage("Ready", "cannot fail over in place");
-  request("y-0", { storeRef: { name: "s" } });
-  await waitUntilPrimary();
 });
 
 test("a standby says beforehand that it would reject writes above its quota or its memory limit", async () => {

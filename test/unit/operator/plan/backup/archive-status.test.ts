@@ -18,7 +18,7 @@ const reporting = (state = {}) => ({ state: { archive: WINDOW, ...state } });
 const verified = (seconds, clusterID = "c1") => backupWith("b", { clusterID, verifiedAt: at(seconds) });
 
 /** Returns a backup that the archiver has asked for. */
-function extra(seconds, reason?) {
+function extra(seconds, reason) {
   const annotations = { "kvorum.io/taken-for": "a gap", "kvorum.io/taken-for-reason": reason };
   return backupWith("extra", undefined, { creationTimestamp: at(seconds), annotations });
 }
@@ -144,10 +144,12 @@ describe("a report from the archiver", () => {
       "EtcdBackup b (uploading)",
     ],
     [{ active: ["b"], backups: [backupWith("b")] }, "EtcdBackup b (it is new)"],
-    [{ backups: [extra(-899)] }, `takes one at ${at(1)}`],
-    [{ backups: [extra(-900)] }, "takes one now"],
+    [{ backups: [extra(-899, "Gap")] }, `takes one at ${at(1)}`],
+    [{ backups: [extra(-900, "Gap")] }, "takes one now"],
   ])("names the backup that the archiver waits for (%#)", (schedule, text) => {
-    expect(archiveStatus(observedSchedule(schedule), reporting({ backupCause })).condition.message).toContain(text);
+    expect(
+      archiveStatus(observedSchedule(schedule), reporting({ backupCause, backupReason: "Gap" })).condition.message,
+    ).toContain(text);
   });
 });
 
@@ -166,11 +168,6 @@ describe("an unscheduled backup", () => {
     ["the archiver asks for none", {}, reporting()],
     ["the archiver has a problem", {}, reporting({ ...request, problem: PROBLEM })],
     ["a backup is running", { active: ["b"] }, reporting(request)],
-    [
-      "the request has no reason, and follows another",
-      { backups: [extra(-1, "Size")] },
-      reporting({ backupCause: "a gap" }),
-    ],
   ])("is not taken if %s", (_, schedule, archiver) => {
     expect(extraBackupCause(observedSchedule(schedule), archiver)).toBeUndefined();
   });
@@ -183,7 +180,6 @@ describe("an unscheduled backup", () => {
     ["a recent one for the same reason", extra(-899, "Gap"), false],
     ["one for the same reason 15 minutes ago", extra(-900, "Gap"), true],
     ["a recent one for another reason", extra(-1, "Size"), true],
-    ["a recent one without a reason", extra(-1), false],
   ])("is rate-limited: after %s", (_, backup, isTaken) => {
     const observed = observedSchedule({ backups: [verified(-5000), backup] });
     expect(extraBackupCause(observed, reporting(request)) !== undefined).toBe(isTaken);

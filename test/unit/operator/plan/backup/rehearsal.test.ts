@@ -154,7 +154,6 @@ describe("a rehearsal's Job", () => {
     ],
     [failed("KeyNotFound"), "False", "KeyNotFound", /^b cannot be restored: why$/],
     [failed("Evicted"), "Unknown", "Evicted", /of b did not finish: why$/],
-    [failed("Error", "unknown command 'rehearse'"), "Unknown", "Error", /upgrade the cluster$/],
     [{ kind: "Succeeded", result: undefined }, "Unknown", "ResultLost", /pod was deleted/],
     [{ kind: "Succeeded", result: { ...RESULT, ok: false } }, "Unknown", "ResultLost", /pod was deleted/],
   ])(

@@ -18,7 +18,7 @@ function policyOf(
   service: EtcdClusterSpecInput["service"] = {},
 ): NetworkPolicy | undefined {
   const cluster = etcdCluster({ service, ...(access && { access }) });
-  return networkPolicy(cluster, { isRestricted, areMetricsOpen: false, operatorNamespace: OPERATOR_NAMESPACE });
+  return networkPolicy(cluster, { isRestricted, operatorNamespace: OPERATOR_NAMESPACE });
 }
 
 const NAMESPACE = etcdCluster().metadata.namespace;

@@ -41,21 +41,17 @@ test("an unresponsive process is restarted after a minute, and leaves the Servic
 
 const digest = `sha256:${"0".repeat(64)}`;
 
-test.each<[string, EtcdClusterSpecInput, number]>([
-  ["the operator's own image", {}, 2382],
-  ["a mirror of the operator's image", { image: { repository: "mirror/kvorum" } }, 2382],
-  ["a later release", { version: "0.1.1" }, 2382],
-  ["a digest of a later release", { version: "0.10.0", image: { digest } }, 2382],
-  ["an image that may be older", { version: "0.1.0" }, 2381],
-  ["a release candidate of an image that may be older", { version: "0.1.0-rc.1" }, 2381],
-  ["a digest without a version", { image: { digest } }, 2381],
-])("%s is probed on a port that it supports", (_, spec, expected) => {
+test.each<[string, EtcdClusterSpecInput]>([
+  ["the operator's own image", {}],
+  ["a pinned version", { version: "0.1.0" }],
+  ["a digest without a version", { image: { digest } }],
+])("%s is probed on the health port", (_, spec) => {
   const [member] = podTemplate(etcdCluster(spec), PLATFORM, { tlsMode: "Required" }).spec.containers;
   const probed = [member?.startupProbe, member?.livenessProbe, member?.readinessProbe].map(
     (probe) => member?.ports?.find(({ name }) => name === probe?.httpGet.port)?.containerPort,
   );
-  expect(probed).toEqual([expected, expected, expected]);
-  expect(member?.command.includes("--health-port=2382")).toBe(expected === 2382);
+  expect(probed).toEqual([2382, 2382, 2382]);
+  expect(member?.command).toContain("--health-port=2382");
 });
 
 test("only the data directory and /tmp are writable", () => {

@@ -101,7 +101,6 @@ test("the Job is owned by its cluster, and its pod does not match the member sel
   expect(spec.template.metadata.labels).not.toMatchObject(memberSelector("x"));
 });
 
-test("the Job's deadline is six hours if the members' image is not the operator's own", () => {
-  expect(jobOf({ version: "0.0.9" }).spec.activeDeadlineSeconds).toBe(6 * 3600);
-  expect(jobOf().spec.activeDeadlineSeconds).toBe(7 * 24 * 3600);
+test.each([{}, { version: "0.0.9" }])("the Job's deadline is a week with the spec %j", (spec) => {
+  expect(jobOf(spec).spec.activeDeadlineSeconds).toBe(7 * 24 * 3600);
 });

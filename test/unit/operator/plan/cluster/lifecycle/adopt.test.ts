@@ -263,10 +263,9 @@ test("does not give up on a quorum while members have yet to respond", () => {
 });
 
 test.each([
-  ["cannot name the volume's owner", waiting(0, "Foreign"), "update spec.version"],
   ["has lost its data", waiting(0, "Lost"), "restore a backup"],
   ["names another owner", podOnRetainedVolume(0, "c2", "other"), "restore a backup"],
-])("a blocked adoption advises an upgrade only for an old image: a member %s", (_, first, advice) => {
+])("a blocked adoption advises a restore if a member %s", (_, first, advice) => {
   const claims = [claim(0, { isOwned: false, formerUid: "other" }), claim(1), claim(2)];
   const pods = [first, waiting(1, "Empty"), waiting(2, "Empty")];
   expect(plan(adoptingCluster({ pods, claims })).message).toContain(advice);

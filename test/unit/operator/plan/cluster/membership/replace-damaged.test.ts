@@ -117,7 +117,6 @@ test.each([
   ["x-1 is unhealthy", damaged([IMPAIRED])],
   ["x-1 is unhealthy", damaged([unreachable(1)], {}, 5)],
   ["the PVC of x-1 is being deleted", damaged([], withClaim(1, { terminating: true }))],
-  ["the image of x-1 is too old to verify its data", damaged([pod(1)])],
   ["x-1 failed to verify its data (EACCES)", damaged([verified(1, { state: "Failed", error: "EACCES" })])],
   ["its pod does not report the damage at present", damaged([unreachable(2)])],
   ["its pod or its PVC is missing, or belongs to another cluster", damaged([], withClaim(2, { isOwned: false }))],

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { divergedPods, standbyVolume } from "../../../../../../operator/plan/cluster/partner/divergence.ts";
 import { running, voter } from "../../observed.ts";
+import { SITE } from "./sites.ts";
 
 const TOLD = { kind: "Waiting", volume: "Owned", memberId: "m0" };
 
@@ -12,9 +13,10 @@ test.each([
   ["is in a report of the primary", running(0), [], [{ members: ["m0"] }], false],
   ["was removed", TOLD, [], [{ removed: ["m0"] }], false],
   ["was told of a removal that the primary does not list", TOLD, [], [{ removed: [] }], true],
-  ["was told of a removal by a primary that lists none", TOLD, [], [{}], false],
+  ["was told of a removal by a primary that sends no report", TOLD, [], [], false],
 ])("a standby's volume has diverged only with evidence: its member %s", (_, process, listed, reports, isDiverged) => {
-  expect(divergedPods([standbyVolume("x-0", process)], listed, reports)).toEqual(isDiverged ? ["x-0"] : []);
+  const sites = reports.map((report) => Object.assign({}, SITE, report));
+  expect(divergedPods([standbyVolume("x-0", process)], listed, sites)).toEqual(isDiverged ? ["x-0"] : []);
 });
 
 test.each([[{ kind: "Unreachable" }], [{ ...TOLD, volume: "Granted" }]])(

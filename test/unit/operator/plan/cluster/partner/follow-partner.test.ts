@@ -52,7 +52,6 @@ describe("a new site", () => {
     ["the partner is unhealthy", [partnerPod(0, { healthy: false })], {}, {}, "y responds, but has no quorum"],
     ["a switchover is under way", PRIMARY, { role: "Switching" }, {}, "a new cluster joins its partner"],
     ["the partner does not admit it", [{ ...PRIMARY[0], admitsMembers: false }], {}, {}, "name x in spec.partner of y"],
-    ["the partner is too old", [{ ...partnerPod(0, { site: undefined }), admitsMembers: false }], {}, {}, "upgrade y"],
     ["its quota is too small", [partnerPod(0, { dbSizeQuota: 2 ** 32 })], {}, {}, "quotaBackendBytes to 4294967296"],
   ])("neither joins nor bootstraps if %s", (_, pods, fields, overrides, message) => {
     const observation = awaiting(pods, { members: [], ...overrides });

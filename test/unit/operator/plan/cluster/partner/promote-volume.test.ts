@@ -43,7 +43,6 @@ describe("a failover in place", () => {
       [cutOff(0, { damage: [{ file: "f", reason: "r" }] }), cutOff(1)],
       "name an intact member",
     ],
-    ["the image is too old", [cutOff(0, { site: undefined })], "name a backup store"],
   ])("is refused if %s", (_, pods, text) => {
     expect(plan(failingOver(pods))).toMatchObject({
       reason: "RecoveryBlocked",
@@ -54,7 +53,6 @@ describe("a failover in place", () => {
   test.each([
     ["True", cutOff(0)],
     ["False", cutOff(0, { dbSizeQuota: 4096 })],
-    ["Unknown", cutOff(0, { site: undefined })],
   ])("is announced with FailoverPossible %s", (status, member) => {
     expect(failoverPossible(failingOver([member])).status).toBe(status);
   });

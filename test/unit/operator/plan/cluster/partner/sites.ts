@@ -1,6 +1,6 @@
 import { NOW_MS, claim, observed, pod, running } from "../../observed.ts";
 
-export const SITE = { role: "Primary", switchovers: 0, peerNames: [], autoCompaction: "", canPromote: true };
+export const SITE = { role: "Primary", switchovers: 0, peerNames: [], autoCompaction: "", members: [], removed: [] };
 export const STANDBY_SITE = { ...SITE, role: "Standby" };
 
 /** A pod of the partner y. Without `member`, it does not respond. */

@@ -8,7 +8,6 @@ const POLICY = {
   desired: { checksum: "new" },
   hasStoredPolicy: true,
   isConfigMissing: false,
-  isImageChanging: false,
   namesUsers: false,
 };
 const reporting = (ordinal, policy, overrides = {}) =>
@@ -33,15 +32,8 @@ test.each([
   [{ checksum: "old" }, "False PolicyPending: waiting for the kubelet to update the policy file of x-1,"],
   [{ checksum: "old", error: "line 1: wrong" }, /^False PolicyRejected: x-1 .* line 1: wrong$/],
   [{}, "False PolicyPending: waiting for x-1 to restart"],
-  [undefined, "False PolicyUnsupported: the image of x-1"],
 ])("a member that reports %j makes the condition %s", (report, expected) => {
   expect(conditionWith(reporting(1, report))).toMatch(expected);
-});
-
-test("an image without the feature is no problem if it is about to be replaced", () => {
-  expect(conditionWith(reporting(1, undefined, { upToDate: false }))).toMatch("False PolicyPending");
-  const policy = { ...POLICY, isImageChanging: true };
-  expect(conditionWith(reporting(1, undefined), { policy })).toMatch("False PolicyPending");
 });
 
 test("a paused cluster says why the policy does not arrive", () => {
@@ -86,24 +78,6 @@ test.each([
 test("a member without a pod makes the condition Unknown", () => {
   expect(conditionWith(undefined, { pods: [CURRENT] })).toMatch(/^Unknown PolicyPending: .* from x-1$/);
 });
-
-test.each([
-  ["knows them", ["leases"], true, false, "False PolicyPending"],
-  ["does not know them", ["keys"], true, false, /^False PolicyUnsupported: .* image of x-1 .* set spec.version/],
-  ["is about to restart", undefined, false, false, "False PolicyPending"],
-  ["is about to get another image", undefined, true, true, "False PolicyPending"],
-])(
-  "limits on leases that the file omits are reported, if a member %s",
-  (_, limitNames, upToDate, isImageChanging, expected) => {
-    const pods = [
-      reporting(0, { checksum: "new", limitNames: ["leases"] }),
-      reporting(1, { checksum: "new", limitNames }, { upToDate }),
-    ];
-    expect(conditionWith(undefined, { pods, policy: { ...POLICY, omitsLeases: true, isImageChanging } })).toMatch(
-      expected,
-    );
-  },
-);
 
 test("after the policy is removed from the spec, the condition stays until no member enforces one", () => {
   const policy = { ...POLICY, isRequested: false, desired: { checksum: "empty" } };

@@ -78,12 +78,6 @@ describe("a pod joins an etcd with peer TLS", () => {
       {},
       { step: WAIT, reason: "TakeOverBlocked", message: saying(/x-0 .*\(the current time is after the expiry\)/) },
     ],
-    [
-      "not with a release that cannot check",
-      undefined,
-      {},
-      { step: WAIT, reason: "TakeOverBlocked", message: saying("remove spec.version") },
-    ],
     ["not with an outdated template", undefined, { upToDate: false }, { step: { kind: "DeletePod", name: "x-0" } }],
     ["and needs no checks if the peers use no TLS", undefined, { tls: {} }, { step: ADD }],
   ])("%s", (_, checks, options, decision) => {
