@@ -1,8 +1,9 @@
-import { deleteBackup } from "./operations/delete-backup.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
 import { runJob } from "./job/run-job.ts";
 import { readStoredManifest } from "./operations/stored-manifest.ts";
+import { manifestKey } from "../types/backup/backup-layout.ts";
+import type { ObjectStore } from "./store/object-store.ts";
 
 /** The flags of `kvorum-operator backup-delete`. */
 export interface BackupDeleteFlags extends StoreFlags {
@@ -21,4 +22,14 @@ export function backupDelete(flags: BackupDeleteFlags, environment: JobEnvironme
     else await deleteBackup(store, flags.key);
     return { ok: true, command: "backup-delete", key: flags.key };
   });
+}
+
+/**
+ * Deletes a stored backup, and does nothing if it does not exist. The manifest is deleted first, because a snapshot
+ * without one does not count as a backup. If the Job is interrupted between the two deletions, the next attempt removes
+ * the snapshot.
+ */
+export async function deleteBackup(store: ObjectStore, key: string): Promise<void> {
+  await store.delete(manifestKey(key));
+  await store.delete(key);
 }

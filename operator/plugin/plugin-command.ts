@@ -23,8 +23,8 @@ import { addUndo } from "./commands/undo.ts";
 import { collectRepeated } from "./flag-values.ts";
 import type { ConnectionFlags } from "./kubectl/kubectl-flags.ts";
 import { ChildProcessError, PluginError } from "./plugin-error.ts";
-import { requireTextArguments } from "./require-text-arguments.ts";
 import { Session, type OpenSession, type Streams } from "./session.ts";
+import { rawArguments } from "../../server/cli/io/raw-arguments.ts";
 
 /** Each function adds one subcommand. */
 export const COMMANDS = [
@@ -106,4 +106,13 @@ function normalizeArguments(args: readonly string[]): readonly string[] {
 function adviceFor(error: Error): string {
   if (isFault(error, "Unavailable", "Timeout", "Unauthorized")) return ". Check --context and --kubeconfig";
   return isFault(error, "Forbidden") ? ". Ask for that permission, or check --namespace" : "";
+}
+
+/** Rejects an argument that is not valid UTF-8. Node has replaced its invalid bytes, so it would name another key. */
+function requireTextArguments(args: readonly string[]): void {
+  const index = rawArguments(args).findIndex((arg) => !arg.isWellFormed());
+  if (index < 0) return;
+  throw new PluginError(
+    `argument ${String(index + 1)} is not UTF-8, and the plugin cannot keep its bytes: pass a value on standard input, or run etcdctl itself for such a key`,
+  );
 }

@@ -1,5 +1,5 @@
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
-import { memberObjectName, policyConfigName } from "../types/names.ts";
+import { memberObjectName, policyConfigName, POLICY_FILE_KEY } from "../types/names.ts";
 import { type ClaimGrowth, type ClaimSize, claimGrowth } from "./storage/claim-growth.ts";
 import type { RecordPatch } from "./storage/claim-record.ts";
 import { clientService } from "./network/client-service.ts";
@@ -20,9 +20,9 @@ import type { MemberSecrets } from "./tls/member-secrets.ts";
 import { networkPolicy } from "./network/network-policy.ts";
 import type { Platform } from "./platform.ts";
 import { podDisruptionBudget } from "./workload/pod-disruption-budget.ts";
-import { policyConfig } from "./workload/policy-config.ts";
 import { serviceAccount } from "./workload/service-account.ts";
 import { type StatefulSetState, statefulSet } from "./workload/stateful-set.ts";
+import { ownedMetadata } from "./owned-metadata.ts";
 
 /** The state, other than the spec, that a cluster's desired objects depend on. */
 export interface ClusterState {
@@ -190,4 +190,14 @@ export function buildClusterObjects(
       return { kind: "PersistentVolumeClaim", name: claim.metadata.name, growth: claimGrowth(cluster, claim) } as const;
     }),
   ];
+}
+
+/** Builds the ConfigMap that holds the members' policy file. `text` must be valid, or no member could start. */
+function policyConfig(cluster: EtcdCluster, text: string): ConfigMap {
+  return {
+    apiVersion: "v1",
+    kind: "ConfigMap",
+    metadata: ownedMetadata(cluster, policyConfigName(cluster.metadata.name)),
+    data: { [POLICY_FILE_KEY]: text },
+  };
 }

@@ -8,6 +8,7 @@ import {
   memberObjectName,
   peerHostSuffix,
   PORTS,
+  podName,
 } from "../../types/names.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { containerCommands, type PodWithCommands } from "./container-commands.ts";
@@ -21,7 +22,6 @@ import { DATA_VOLUME } from "../storage/member-claim.ts";
 import { memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
 import type { SecretLayout } from "../tls/member-secrets.ts";
-import { partnerHostsEnvironment } from "./partner-hosts.ts";
 import { memberPlacement } from "./placement.ts";
 import type { Platform } from "../platform.ts";
 import { userMetadata, withPodMetadata } from "./pod-metadata.ts";
@@ -31,6 +31,7 @@ import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "../workload/template-hash.ts";
 import { VALUE_FILES_ENVIRONMENT } from "./value-files.ts";
 import { admittedPartner } from "../../types/cluster/partner-state.ts";
+import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 
 const INCARNATION_FLAG = "--cluster-uid=";
 
@@ -209,4 +210,12 @@ function probe(path: string, periodSeconds: number, failureThreshold: number): P
     timeoutSeconds: 5,
     failureThreshold,
   };
+}
+
+/** Returns the variable that maps the host in each of the partner's peer URLs to its entry in `spec.partner.hosts`. */
+function partnerHostsEnvironment({ partner }: EtcdClusterSpec): readonly EnvVar[] {
+  const pairs = partner?.hosts?.map(
+    (host, ordinal) => `${podName(partner.name, ordinal)}.${peerHostSuffix(partner)}=${host}`,
+  );
+  return pairs && pairs.length > 0 ? [{ name: "KVORUM_PEER_HOSTS", value: pairs.join(",") }] : [];
 }

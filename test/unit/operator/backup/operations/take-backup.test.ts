@@ -3,7 +3,7 @@ import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { manifestKey, snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
-import { deleteBackup } from "../../../../../operator/backup/operations/delete-backup.ts";
+import { deleteBackup } from "../../../../../operator/backup/backup-delete-command.ts";
 import { parseManifest } from "../../../../../operator/types/backup/manifest.ts";
 import type { ObjectStore } from "../../../../../operator/backup/store/object-store.ts";
 import { takeBackup } from "../../../../../operator/backup/operations/take-backup.ts";
