@@ -5,11 +5,14 @@ import { OPERATOR_VERSION } from "../config/version.ts";
 import { EndpointClients } from "../etcd/endpoint-clients.ts";
 import { peerRequest } from "../etcd/peer-request.ts";
 import { generatePermitKey, PermitSigner } from "../etcd/permit-signer.ts";
-import { PodVersionCache } from "../etcd/pod-version-cache.ts";
+import { ExpiringCache } from "../kube/expiring-cache.ts";
 import { Applier } from "../kube/applier.ts";
 import { permitKey } from "../kube/permit-key.ts";
 import { podNamespace } from "./in-cluster-connection.ts";
 import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
+
+/** Beyond this many pods, the oldest cached version is dropped, and requested again. */
+const MAX_POD_VERSIONS = 4_096;
 
 /**
  * Starts the controllers. It is called once, when this process has become the leader. It first obtains the key for
@@ -44,7 +47,7 @@ export async function startControllers(components: OperatorComponents): Promise<
       events,
       members: new EndpointClients(clock),
       requestPeer: peerRequest,
-      podVersions: new PodVersionCache(),
+      podVersions: new ExpiringCache(Infinity, MAX_POD_VERSIONS),
       signer,
       platform: {
         image: config.image,

@@ -1,7 +1,7 @@
 import type { EndpointClients } from "../etcd/endpoint-clients.ts";
 import type { PeerRequest } from "../etcd/peer-request.ts";
 import type { PermitSigner } from "../etcd/permit-signer.ts";
-import type { PodVersionCache } from "../etcd/pod-version-cache.ts";
+import type { ExpiringCache } from "../kube/expiring-cache.ts";
 import type { Applier } from "../kube/applier.ts";
 import type { Clock } from "../kube/clock.ts";
 import type { EventRecorder } from "../kube/event-recorder.ts";
@@ -21,7 +21,8 @@ export interface ControllerDependencies {
   readonly members: EndpointClients;
   /** Sends a request to a pod's peer port. */
   readonly requestPeer: PeerRequest;
-  readonly podVersions: PodVersionCache;
+  /** The Kvorum version of each pod by its UID. It cannot change during a pod's lifetime, so it never expires. */
+  readonly podVersions: ExpiringCache<string>;
   readonly signer: PermitSigner;
   readonly platform: Platform;
   readonly clusterMetrics: ClusterMetrics;

@@ -169,11 +169,7 @@ function probePods(
   { pods }: ClusterObjects,
   access: Pick<ProbeDependencies, "members" | "prober">,
 ): Promise<PodProbe[]> {
-  const probeDependencies = {
-    requestPeer: clusterPeers(dependencies, cluster),
-    podVersions: dependencies.podVersions,
-    ...access,
-  };
+  const probeDependencies = { ...dependencies, requestPeer: clusterPeers(dependencies, cluster), ...access };
   return Promise.all(
     pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(probeDependencies, pod) })),
   );

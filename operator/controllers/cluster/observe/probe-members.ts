@@ -31,7 +31,7 @@ function endpoint(pod: StoredPod, port: number): string | undefined {
 }
 
 /** The dependencies that probing a member needs. */
-export interface ProbeDependencies extends Pick<ControllerDependencies, "requestPeer" | "podVersions"> {
+export interface ProbeDependencies extends Pick<ControllerDependencies, "requestPeer" | "podVersions" | "clock"> {
   readonly members: MemberClients;
   readonly prober: IdentityProber;
 }
@@ -55,7 +55,7 @@ export async function probePod(dependencies: ProbeDependencies, pod: StoredPod):
 
 /** Completes the probe of a process that has reported its identity at these URLs. */
 export async function probeProcess(
-  { members, requestPeer, podVersions }: ProbeDependencies,
+  { members, requestPeer, podVersions, clock }: ProbeDependencies,
   identity: Identity,
   { peer, client }: { readonly peer: string; readonly client: string },
 ): Promise<Process> {
@@ -76,7 +76,7 @@ export async function probeProcess(
     case "Starting":
       return { kind: "Starting", ...reported, ...faults, ...(task && { task }), ...counters(identity) };
     case "Running": {
-      const cachedVersion = podVersions.get(uid);
+      const cachedVersion = podVersions.get(uid, clock.monotonicMs());
       const health = await memberHealth({
         client: members.clientFor(client),
         peerUrl: peer,
@@ -85,7 +85,7 @@ export async function probeProcess(
         isImpaired: faults.impairment !== undefined,
       });
       if (health.kind === "Running" && cachedVersion === undefined && health.version !== "")
-        podVersions.set(uid, health.version);
+        podVersions.set(uid, health.version, clock.monotonicMs());
       // The counters of any other member grow with the clients' writes, and would hide a stall.
       const isBehind = health.kind === "Running" && (health.isLearner || (!health.healthy && !faults.impairment));
       const progress = { ...(task && { task }), ...(isBehind && counters(identity)) };

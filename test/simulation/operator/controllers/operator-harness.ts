@@ -4,7 +4,7 @@ import { vi } from "vitest";
 import { Controllers } from "../../../../operator/controllers/controllers.ts";
 import { Informers } from "../../../../operator/controllers/informers.ts";
 import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
-import { PodVersionCache } from "../../../../operator/etcd/pod-version-cache.ts";
+import { ExpiringCache } from "../../../../operator/kube/expiring-cache.ts";
 import { Applier } from "../../../../operator/kube/applier.ts";
 import { EventRecorder } from "../../../../operator/kube/event-recorder.ts";
 import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
@@ -83,7 +83,7 @@ export class OperatorHarness {
         events: new EventRecorder({ client, clock, instance: "whole", onDropped: () => {} }),
         members: this.members.clients,
         requestPeer: this.members.requestPeer,
-        podVersions: new PodVersionCache(),
+        podVersions: new ExpiringCache(Infinity),
         signer: this.#signer,
         platform: PLATFORM,
         clusterMetrics: new ClusterMetrics(new Registry()),

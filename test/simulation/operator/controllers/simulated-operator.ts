@@ -8,7 +8,7 @@ import { EtcdUserController } from "../../../../operator/controllers/user/etcd-u
 import { Informers } from "../../../../operator/controllers/informers.ts";
 import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
 import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
-import { PodVersionCache } from "../../../../operator/etcd/pod-version-cache.ts";
+import { ExpiringCache } from "../../../../operator/kube/expiring-cache.ts";
 import { Applier } from "../../../../operator/kube/applier.ts";
 import { EventRecorder } from "../../../../operator/kube/event-recorder.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
@@ -84,7 +84,7 @@ export class SimulatedOperator {
       events: new EventRecorder({ client, clock, instance: "simulated", onDropped: () => {} }),
       members: members.clients,
       requestPeer: members.requestPeer,
-      podVersions: new PodVersionCache(),
+      podVersions: new ExpiringCache(Infinity),
       signer: SIGNER,
       platform,
       clusterMetrics: new ClusterMetrics(registry),

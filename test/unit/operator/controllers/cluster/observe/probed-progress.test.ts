@@ -27,6 +27,9 @@ test.each([
     members: { clientFor: () => client },
   };
   const pod = { metadata: { uid: "p" }, spec: { containers: [] }, status: { podIP: "127.0.0.1" } };
-  const process = await probePod({ ...ports, prober: new IdentityProber(systemClock) } as never, pod as never);
+  const process = await probePod(
+    { ...ports, clock: systemClock, prober: new IdentityProber(systemClock) } as never,
+    pod as never,
+  );
   expect(Object.fromEntries(Object.entries(process).filter(([name]) => name in counted))).toEqual(expected);
 });
