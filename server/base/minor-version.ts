@@ -39,6 +39,15 @@ export function parseStoredVersion(text: string): MinorVersion | undefined {
   return major === undefined || minor === undefined ? undefined : { major: Number(major), minor: Number(minor) };
 }
 
+/**
+ * Parses a version that a peer reports. An invalid one counts as the oldest, and so does one with a part of more than
+ * five digits. The transport relies on that for the requests that only etcd must reject.
+ */
+export function parsePeerVersion(text: string): MinorVersion {
+  const [, major = 0, minor = 0] = /^(\d{1,5})\.(\d{1,5})\.\d/.exec(text) ?? [];
+  return { major: Number(major), minor: Number(minor) };
+}
+
 /** Returns the value of the storage version row for this version, or undefined if the version predates that row. */
 export function storageVersionRow(version: MinorVersion): string | undefined {
   return isOlderVersion(version, STORAGE_VERSION_SINCE) ? undefined : formatStoredVersion(version);

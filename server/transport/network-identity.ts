@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
+import { isOlderVersion, parsePeerVersion } from "../base/minor-version.ts";
 import { isKvorumOnlyMessage } from "../proto/kvorum-only.ts";
 import type { Message } from "../proto/raft-message.ts";
 
@@ -61,10 +62,11 @@ export function messageHeaders(identity: NetworkIdentity, message: Message): Rea
  * the request passes.
  */
 export function validatePeerHeaders(headers: IncomingHttpHeaders, identity: NetworkIdentity): string | undefined {
-  const peerVersion = majorMinor(getHeader(headers, "x-server-version") ?? FALLBACK_VERSION);
-  const peerMinVersion = majorMinor(getHeader(headers, "x-min-cluster-version") ?? FALLBACK_VERSION);
-  if (peerVersion < majorMinor(MIN_CLUSTER_VERSION) || peerMinVersion > majorMinor(identity.etcdVersion))
-    return "incompatible version";
+  const peerVersion = parsePeerVersion(getHeader(headers, "x-server-version") ?? FALLBACK_VERSION);
+  const peerMinVersion = parsePeerVersion(getHeader(headers, "x-min-cluster-version") ?? FALLBACK_VERSION);
+  const isPeerTooOld = isOlderVersion(peerVersion, parsePeerVersion(MIN_CLUSTER_VERSION));
+  const isPeerTooNew = isOlderVersion(parsePeerVersion(identity.etcdVersion), peerMinVersion);
+  if (isPeerTooOld || isPeerTooNew) return "incompatible version";
   return getHeader(headers, "x-etcd-cluster-id") === hexId(identity.clusterId) ? undefined : "cluster ID mismatch";
 }
 
@@ -82,10 +84,4 @@ export function senderUrls(headers: IncomingHttpHeaders): readonly string[] {
 /** Parses a hexadecimal ID from a header or a path. Returns undefined if it is invalid. */
 export function parseHexId(text: string): bigint | undefined {
   return /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined;
-}
-
-/** Converts a version to one comparable number. An invalid version counts as the oldest. */
-function majorMinor(version: string): number {
-  const [, major, minor] = /^(\d{1,5})\.(\d{1,5})\.\d/.exec(version) ?? [];
-  return Number(major ?? 0) * 100_000 + Number(minor ?? 0);
 }

@@ -2,6 +2,7 @@ import { DEFAULT_COMPATIBILITY, type Compatibility } from "../../base/compatibil
 import { ExplainedError } from "../../base/explained-error.ts";
 import { must } from "../../base/assert.ts";
 import { hexId, type ClusterId, type NodeId } from "../../base/ids.ts";
+import { parsePeerVersion } from "../../base/minor-version.ts";
 import { memberJson } from "../../cluster/member-json.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -355,15 +356,15 @@ async function checkVersions(
   const { calls, compatibility: { version: ownVersion } = DEFAULT_COMPATIBILITY } = dependencies;
   const others = members.filter((member) => member.id !== self);
   const results = await Promise.allSettled(others.map((member) => calls.version(member.peerUrls, JOIN_TIMEOUT_MS)));
-  const [ownMajor, ownMinor] = majorMinor(ownVersion);
+  const own = parsePeerVersion(ownVersion);
   let hasResponse = false;
   for (const result of results) {
     if (result.status === "rejected") continue;
     hasResponse = true;
     const version = result.value.etcdcluster;
     if (version === "not_decided") continue;
-    const [major, minor] = majorMinor(version);
-    if (major !== ownMajor || minor > ownMinor) {
+    const { major, minor } = parsePeerVersion(version);
+    if (major !== own.major || minor > own.minor) {
       throw new BootstrapError(
         `incompatible with current running cluster: its version is ${version}, but this member's is ${ownVersion}; ` +
           "check --compatibility",
@@ -373,9 +374,4 @@ async function checkVersions(
   if (!hasResponse && others.length > 0) {
     throw new BootstrapError("incompatible with current running cluster: no member responded to /version");
   }
-}
-
-function majorMinor(version: string): readonly [number, number] {
-  const [major = 0, minor = 0] = version.split(".").map(Number);
-  return [major, minor];
 }
