@@ -1,32 +1,23 @@
 import { assert } from "../../base/assert.ts";
 import { messageOf } from "../../base/message-of.ts";
-import { hexId, NO_NODE } from "../../base/ids.ts";
+import { hexId } from "../../base/ids.ts";
 import { DATA_FORMAT } from "../../data-dir/format-file.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { BootstrapError, WrongMemberError, type MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
-import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
-import { makeDurableFolder } from "../../files/durable-folder.ts";
 import type { Node } from "../../node/node.ts";
 import type { OwnerFile, StartedOwner } from "../../data-dir/permits/owner-file.ts";
 import { pause } from "../../ports/pause.ts";
 import { isSamePermit, type Permit } from "../../data-dir/permits/permit.ts";
 import { validatePermit, type PermitRecipient } from "../../data-dir/permits/validate-permit.ts";
 import { isSameMember, ownerMember } from "../../data-dir/permits/permitted-member.ts";
-import { discardReplacedData, finishReplacement, replaceData } from "../../data-dir/restore/replacement.ts";
-import { discardData, readVolume, writeOwnerFile } from "../../data-dir/permits/volume-files.ts";
-import {
-  adoptableOwner,
-  hasPreparedRestore,
-  decideVolumeAction,
-  type VolumeContents,
-  type VolumeState,
-} from "../../data-dir/permits/volume-verdict.ts";
+import { discardReplacedData } from "../../data-dir/restore/replacement.ts";
+import { hasPreparedRestore, type VolumeState } from "../../data-dir/permits/volume-verdict.ts";
 import { DamageError, damageOf, withoutKey, type Damage } from "../../ports/damage-error.ts";
-import type { DiskLock } from "../../ports/disk.ts";
 import type { PodAddresses } from "../../transport/pod-addresses.ts";
 import type { ClientHttp } from "../listeners/client-http.ts";
 import { memberStartConfig } from "./member-start-config.ts";
+import { MemberVolume } from "./member-volume.ts";
 import type { IdentityResponse, Phase } from "./phase.ts";
 import { progressReport, type ProgressReport } from "./progress-report.ts";
 import type { CatchUpStats } from "../../replica/catch-up-stats.ts";
@@ -34,7 +25,7 @@ import { Promotion } from "./promotion.ts";
 import type { PromotionRequest } from "./promotion-request.ts";
 import type { PromotionStep } from "../../data-dir/restore/promote-member.ts";
 import { SERVICE_EXIT_MS, type ServicePresence } from "./service-presence.ts";
-import { lockFolder } from "../lock-folder.ts";
+import { waitUntilPublished } from "./wait-until-published.ts";
 import { startMember, type MemberOptions } from "../start-member.ts";
 import { prepareNode, serveClients, type MemberProcess } from "../member-process.ts";
 import { stopMember } from "../stop-member.ts";
@@ -56,11 +47,6 @@ const STARTED_RETRY_MS = 300_000;
 const DRAIN_DEADLINE_MS = SERVICE_EXIT_MS + 10_000;
 /** The grace period for running calls after the cluster has removed the member. */
 const REMOVED_GRACE_MS = 1000;
-/**
- * If a starting member finds no leader for this long, it serves clients anyway, like a running member that has lost its
- * quorum.
- */
-const LEADERLESS_TIMEOUT_MS = 10_000;
 
 /** The steps of a start. Tests use these names to crash the process between two steps. */
 export type MemberStep = PromotionStep | "permit-accepted" | "replaced" | "granted" | "log-written" | "started";
@@ -83,37 +69,28 @@ export interface MemberRunOptions extends MemberProcess {
  */
 export class MemberRun {
   readonly #options: MemberRunOptions;
-  readonly #folder: DataFolder;
+  readonly #volume: MemberVolume;
   readonly #promotion: Promotion;
-  #lock: DiskLock | undefined;
-  #contents: VolumeContents;
   #phase: Phase;
   #node: Node | undefined;
   #catchUp: CatchUpStats | undefined;
-  /** It outlives the node, whose finding is newer than `#contents`. */
+  /** It outlives the node, whose finding is newer than the volume's contents. */
   #divergence: Node["divergence"] | undefined;
   #isStopping = false;
 
-  private constructor(options: MemberRunOptions, folder: DataFolder, lock: DiskLock, contents: VolumeContents) {
+  private constructor(options: MemberRunOptions, volume: MemberVolume) {
     this.#options = options;
-    this.#folder = folder;
-    this.#lock = lock;
-    this.#contents = contents;
-    this.#phase = phaseForVolume(options.recipient, contents);
-    this.#promotion = new Promotion(options, folder, (prepared) => {
-      this.#contents = prepared;
-      this.#phase = phaseForVolume(options.recipient, prepared);
+    this.#volume = volume;
+    this.#phase = volume.phase();
+    this.#promotion = new Promotion(options, volume.folder, (prepared) => {
+      volume.contents = prepared;
+      this.#phase = volume.phase();
     });
   }
 
   /** Locks and inspects the volume without starting the member. Rejects if another process holds the lock. */
   static async open(options: MemberRunOptions): Promise<MemberRun> {
-    const folder = dataFolder(options.config.dataDir, undefined);
-    if (!(await nodeDisk.exists(folder.root))) await makeDurableFolder(nodeDisk, folder.root);
-    // The lock is held until the process exits, so that no other process starts on this volume while this one waits.
-    const lock = await lockFolder(folder.root, options.logger);
-    if (await finishReplacement(nodeDisk, folder)) options.logger.info("finished an interrupted in-place restore");
-    return new MemberRun(options, folder, lock, await readVolume(nodeDisk, folder));
+    return new MemberRun(options, await MemberVolume.open(options.config.dataDir, options.recipient, options.logger));
   }
 
   get phase(): Phase {
@@ -125,14 +102,14 @@ export class MemberRun {
     Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion" | "diverged"> {
     const { damage, requested } = this.#options.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
-    const promotion = this.#promotion.report(this.#phase, this.#contents);
-    const diverged = (this.#divergence?.isFound ?? this.#contents.isDiverged) || undefined;
+    const promotion = this.#promotion.report(this.#phase, this.#volume.contents);
+    const diverged = (this.#divergence?.isFound ?? this.#volume.contents.isDiverged) || undefined;
     return { ...progress, dataFormat: DATA_FORMAT, damage, verification: requested, promotion, diverged };
   }
 
   /** Begins to promote the volume's stopped member. Returns the reason if the request is rejected. */
   promote(request: PromotionRequest): string | undefined {
-    return this.#promotion.request(request, this.#phase, this.#contents);
+    return this.#promotion.request(request, this.#phase, this.#volume.contents);
   }
 
   /** Starts the member if the volume's contents allow it without a new permit. Rejects if the process must exit. */
@@ -151,7 +128,7 @@ export class MemberRun {
     const phase = this.#phase;
     if (this.#promotion.isRunning) return "the volume's member is being promoted; retry once that has ended";
     if (phase.kind === "waiting" && rejectsPermit(phase.volume, permit)) return phase.message;
-    const refusal = validatePermit(permit, recipient, this.#contents, nodeClock.unixMs());
+    const refusal = validatePermit(permit, recipient, this.#volume.contents, nodeClock.unixMs());
     if (refusal !== undefined) return refusal;
     if (phase.kind !== "waiting") {
       // The operator may send the same permit again if it missed the response.
@@ -160,16 +137,19 @@ export class MemberRun {
         ? undefined
         : "the member is starting with another permit; retry once it is running or waiting again";
     }
-    const owner = this.#ownerFileForPermit(permit);
+    const owner = this.#volume.ownerFileForPermit(permit);
     const startConfig = memberStartConfig(config, owner);
     if (!startConfig.ok) return `the permit's initialCluster is invalid: ${startConfig.reason}`;
     // Change the phase immediately, so that no second permit is accepted while this one is being written.
     this.#phase = { kind: "starting", owner, message: `starting with a ${permit.mode} permit` };
     this.#options.onStep("permit-accepted");
-    if (hasPreparedRestore(recipient, this.#contents)) await this.#replaceData();
-    await this.#writeOwner(owner);
+    if (hasPreparedRestore(recipient, this.#volume.contents)) {
+      await this.#volume.replaceData();
+      this.#options.onStep("replaced");
+    }
+    await this.#volume.writeOwner(owner);
     this.#options.onStep("granted");
-    this.#phase = phaseForVolume(recipient, this.#contents);
+    this.#phase = this.#volume.phase();
     this.begin().catch(onFatal);
     return undefined;
   }
@@ -181,50 +161,7 @@ export class MemberRun {
     this.#node = undefined;
     const leaveService = (): Promise<void> => this.#options.presence.waitForExit();
     await stopMember(this.#options, node, { leaveService, drainDeadlineMs: DRAIN_DEADLINE_MS });
-    await this.#lock?.release();
-  }
-
-  /**
-   * Builds the owner file for a permit. Unless a restore replaces the data, the file keeps the identity of the member
-   * that previously ran on this volume, because the new member may still fail to start.
-   */
-  #ownerFileForPermit(permit: Permit): OwnerFile {
-    const { recipient } = this.#options;
-    const { owner } = this.#contents;
-    if (permit.mode === "Adopt") {
-      const previousOwner = adoptableOwner(recipient, this.#contents);
-      assert(previousOwner, "an Adopt permit is rejected if the volume has no adoptable owner");
-      return { ...previousOwner, permit: { ...previousOwner.permit, clusterUid: permit.clusterUid } };
-    }
-    const willReplaceData = hasPreparedRestore(recipient, this.#contents);
-    if (owner.kind !== "present" || willReplaceData) return { state: "granted", permit };
-    const { content } = owner;
-    return { state: "granted", permit, before: content.state === "started" ? content.member : content.before };
-  }
-
-  /**
-   * Replaces the member's data with the data that an in-place restore prepared. The old data is set aside if a member
-   * may have served clients from it.
-   */
-  async #replaceData(): Promise<void> {
-    const { owner } = this.#contents;
-    const keepsFormer = owner.kind === "unreadable" || (owner.kind === "present" && owner.content.state === "started");
-    await replaceData(nodeDisk, this.#folder, { keepsFormer });
-    this.#contents = await readVolume(nodeDisk, this.#folder);
-    this.#options.logger.info("replaced the member's data with the restored data");
-    this.#options.onStep("replaced");
-  }
-
-  async #writeOwner(owner: OwnerFile): Promise<void> {
-    await writeOwnerFile(nodeDisk, this.#folder, owner);
-    this.#contents = { ...this.#contents, owner: { kind: "present", content: owner } };
-    const { mode, podUid, issuedAt } = owner.permit;
-    this.#options.logger.info("wrote the volume's owner file", {
-      state: owner.state,
-      mode,
-      "pod-uid": podUid,
-      "issued-at": issuedAt,
-    });
+    await this.#volume.release();
   }
 
   /**
@@ -236,7 +173,7 @@ export class MemberRun {
     const deadlineMs = nodeClock.monotonicMs() + retryMs;
     this.#phase = { kind: "starting", owner, message: "the member is starting" };
     await this.#promotion.discard();
-    const damage = owner.state === "started" ? await takeReasonToHold(this.#folder) : undefined;
+    const damage = owner.state === "started" ? await takeReasonToHold(this.#volume.folder) : undefined;
     // Any caller can read the message, for example from a probe.
     if (damage) return this.#refuse(owner, new DamageError("read", withoutKey(damage)), damage);
     for (;;) {
@@ -252,10 +189,7 @@ export class MemberRun {
   }
 
   async #tryStart(owner: OwnerFile): Promise<Node | BootstrapError | "damaged"> {
-    if (owner.state === "granted" && owner.permit.mode !== "Restore") {
-      await discardData(nodeDisk, this.#folder);
-      this.#contents = { ...this.#contents, restored: { kind: "absent" }, data: "none" };
-    }
+    if (owner.state === "granted" && owner.permit.mode !== "Restore") await this.#volume.discardData();
     try {
       const node = await startMember(this.#memberOptions(owner));
       this.#node = node;
@@ -278,9 +212,7 @@ export class MemberRun {
     const message = messageOf(error);
     await this.#options.verifier.reportRefusal(damage);
     this.#options.logger.error(message, { error: message });
-    const lock = this.#lock;
-    this.#lock = undefined;
-    await lock?.release();
+    await this.#volume.release();
     this.#phase = { kind: "starting", owner, message, refusesToStart: true };
   }
 
@@ -322,12 +254,12 @@ export class MemberRun {
           `${hexId(expected.clusterId)} was expected`,
       );
     }
-    this.#contents = { ...this.#contents, data: "whole" };
+    this.#volume.recordData("whole");
     let started = owner;
     if (owner.state === "granted") {
       this.#options.onStep("log-written");
       started = { state: "started", permit: owner.permit, member } satisfies StartedOwner;
-      await this.#writeOwner(started);
+      await this.#volume.writeOwner(started);
       this.#options.onStep("started");
     }
     this.#phase = { kind: "starting", owner: started, message: "waiting for the cluster to register this member" };
@@ -340,34 +272,15 @@ export class MemberRun {
   async #serve(node: Node): Promise<void> {
     const { logger, clientHttp } = this.#options;
     await prepareNode(this.#options, node);
-    await this.#waitUntilPublishedOrLeaderless(node);
+    await waitUntilPublished(node, () => this.#isStopping);
     if (this.#isStopping || this.#phase.kind !== "starting") return;
     serveClients(this.#options, node, clientHttp);
     this.#phase = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
     // Keep the data that a restore replaced until the member is published, because it may still be needed.
     await node.published;
     if (this.#isStopping) return;
-    if (await discardReplacedData(nodeDisk, this.#folder)) {
+    if (await discardReplacedData(nodeDisk, this.#volume.folder)) {
       logger.info("removed files left in the volume by an in-place restore");
-    }
-  }
-
-  /**
-   * Waits until the member is published to the cluster, or has been without a leader for `LEADERLESS_TIMEOUT_MS`. Until
-   * then, clients are disconnected and try another endpoint. The timeout exists because the other members may be
-   * permanently lost. Clients must then be able to read this member's data and take a snapshot.
-   */
-  async #waitUntilPublishedOrLeaderless(node: Node): Promise<void> {
-    const published = node.published.then(() => true);
-    let leaderlessMs = 0;
-    while (!this.#isStopping && leaderlessMs < LEADERLESS_TIMEOUT_MS) {
-      const tick = pause(nodeClock, RETRY_INTERVAL_MS).then(() => false);
-      if (await Promise.race([published, tick])) return;
-      // A member that is still receiving the cluster's data has nothing to serve yet.
-      const self = node.machine.membership.member(node.selfId);
-      const hasJoined = self !== undefined && (!self.isLearner || (self.isStandby === true && self.name !== ""));
-      const isLeaderless = node.leadership.leader === NO_NODE && hasJoined;
-      leaderlessMs = isLeaderless ? leaderlessMs + RETRY_INTERVAL_MS : 0;
     }
   }
 
@@ -380,7 +293,7 @@ export class MemberRun {
       this.#enterWaiting("Foreign", `${message}; the volume is left untouched`, owner.member);
     } else {
       // The WAL exists, but nothing was ever written to it.
-      this.#contents = { ...this.#contents, data: "partial" };
+      this.#volume.recordData("partial");
       this.#enterWaiting(
         "Lost",
         `the WAL is empty, and the member cannot rejoin the cluster: ${message}`,
@@ -429,13 +342,4 @@ export class MemberRun {
  */
 function rejectsPermit(volume: VolumeState, { mode }: Permit): boolean {
   return volume === "Owned" || (volume === "Foreign" && mode !== "Adopt");
-}
-
-function phaseForVolume(recipient: PermitRecipient, contents: VolumeContents): Phase {
-  const verdict = decideVolumeAction(recipient, contents);
-  if (verdict.kind !== "wait") return { kind: "starting", owner: verdict.owner, message: "the member is starting" };
-  const { owner } = contents;
-  const member = owner.kind === "present" ? ownerMember(owner.content) : undefined;
-  const formerClusterUid = adoptableOwner(recipient, contents)?.permit.clusterUid;
-  return { kind: "waiting", volume: verdict.volume, message: verdict.message, member, formerClusterUid };
 }
