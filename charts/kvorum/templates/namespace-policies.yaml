@@ -1,4 +1,5 @@
-{{- $isGuarded := and .Values.guardNamespaces (not (include "kvorum.watchesAll" .)) }}
+{{- /* Only an explicit false turns the guard off. */}}
+{{- $isGuarded := and (ne (toString .Values.guardNamespaces) "false") (not (include "kvorum.watchesAll" .)) }}
 {{- if and $isGuarded .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
 {{- range (lookup "kvorum.io/v1alpha1" "EtcdCluster" "" "").items }}
 {{- if not (has .metadata.namespace $.Values.watchNamespaces) }}

@@ -38,6 +38,11 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ["an empty list of namespaces", ["--set-json=watchNamespaces=[]"], ALL_NAMESPACES],
   ["no admission policies", ["guardNamespaces=false"], /^(?![^]*Admission)/],
   [
+    "admission policies unless they are turned off",
+    ["guardNamespaces=null"],
+    HAS_POLICIES ? /kind: ValidatingAdmissionPolicy\n/ : /^(?![^]*Admission)/,
+  ],
+  [
     "namespaces to watch",
     [`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`],
     /namespace: "team-b"[^]*--watch-namespaces=team-a,team-b/,
@@ -110,7 +115,6 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
   ["replicas=-1", "replicas"],
   ["watchNamespaces=team-a", "watchNamespaces"],
   ["watchNamespaces=null", "watchNamespaces"],
-  ["guardNamespaces=null", "guardNamespaces"],
   ["image.pullPolicy=Sometimes", "pullPolicy"],
   ["clusterDomain=http://corp", "clusterDomain"],
   ["logLevel=loud", "logLevel"],
