@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { KVORUM_VERSION } from "../base/versions.ts";
 import type { Config } from "../config/config.ts";
-import { decodeYaml } from "../config/sources/go-yaml.ts";
+import { fileText } from "../config/sources/file-text.ts";
 import { helpText, USAGE } from "../config/flags/help.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
 import { standardStream } from "../observability/standard-stream.ts";
@@ -15,7 +15,7 @@ import { serve } from "../main/serve.ts";
 
 /** Runs the `etcd` command, with etcd's flags and exit codes. */
 export async function etcdMain(args: readonly string[]): Promise<void> {
-  const loaded = await loadMemberConfig({ args, env: process.env, readFile: (path) => decodeYaml(readFileSync(path)) });
+  const loaded = await loadMemberConfig({ args, env: process.env, readFile: (path) => fileText(readFileSync(path)) });
   switch (loaded.kind) {
     case "help":
       process.stdout.write(helpText());

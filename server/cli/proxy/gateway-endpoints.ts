@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { messageOf } from "../../base/message-of.ts";
+import { fileText } from "../../config/sources/file-text.ts";
 import { PORT_MAX, splitHostPort } from "../../config/values/server-url.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -27,9 +28,11 @@ export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
  * lists none, or an invalid one.
  */
 export async function readEndpointsFile(path: string): Promise<readonly Remote[]> {
-  const text = await readFile(path, "utf8").catch((error: unknown) => {
-    throw new ProxyStartupError(`cannot read --endpoints-file: ${messageOf(error)}`);
-  });
+  const text = await readFile(path)
+    .then(fileText)
+    .catch((error: unknown) => {
+      throw new ProxyStartupError(`cannot read --endpoints-file: ${messageOf(error)}`);
+    });
   const endpoints = text.replaceAll(/#.*/g, "").match(/[^\s,]+/g) ?? [];
   const remotes = parseRemotes(endpoints);
   const invalid = endpoints[remotes.findIndex(({ host, port }) => port === 0 || !(HOST_NAME.test(host) || isIP(host)))];

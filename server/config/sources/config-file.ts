@@ -138,8 +138,6 @@ function readEntry(path: string, { key, flag, inSection, value }: Entry): EntryR
   }
   const text = toFlagText(option, value);
   if (text === undefined) return refusal(`invalid value for ${key} in ${path}: the value has the wrong type`);
-  // Decoding replaces invalid UTF-8 with U+FFFD. A path that was changed in this way would name a different file.
-  if (text.includes("\uFFFD")) return refusal(`invalid value for ${key} in ${path}: not UTF-8; save the file as UTF-8`);
   const parsed = parseOptionValue(option, text);
   if (!parsed.ok) return refusal(`invalid value for ${key} in ${path}: ${parsed.reason}`);
   return { kind: "setting", flag: option.name, text };

@@ -4,12 +4,19 @@ import { parsePolicy } from "../../policy/parse-policy.ts";
 import { PolicyError, type PolicyPath } from "../../policy/policy-error.ts";
 import type { Policy } from "../../policy/policy.ts";
 import { accepted, rejected, type Parsed } from "../parsed.ts";
-import { decodeYaml, loadYamlLibrary } from "./go-yaml.ts";
+import { fileText } from "./file-text.ts";
+import { loadYamlLibrary } from "./go-yaml.ts";
 
 /** Decodes and validates a policy file in YAML or JSON. The reason for a rejection names the line. */
 export function decodePolicy(bytes: Uint8Array): Parsed<Policy> {
-  const text = decodeYaml(bytes).replaceAll(/\r\n?/g, "\n");
-  if (/[\0\uFFFD]/.test(text)) return rejected("the file is not valid UTF-8: save it as UTF-8");
+  try {
+    return parsePolicyText(fileText(bytes).replaceAll(/\r\n?/g, "\n"));
+  } catch (error) {
+    return rejected(messageOf(error));
+  }
+}
+
+function parsePolicyText(text: string): Parsed<Policy> {
   const yaml = loadYamlLibrary();
   const lineCounter = new yaml.LineCounter();
   const atLine = (offset: number, problem: string): Parsed<Policy> =>
@@ -22,7 +29,7 @@ export function decodePolicy(bytes: Uint8Array): Parsed<Policy> {
   try {
     return accepted(parsePolicy(document?.toJS({ maxAliasCount: -1 })));
   } catch (error) {
-    if (!(error instanceof PolicyError) || !document) return rejected(messageOf(error));
+    if (!(error instanceof PolicyError) || !document) throw error;
     return atLine(offsetOf(document, error.path, yaml), error.message);
   }
 }

@@ -26,19 +26,12 @@ export function loadYamlLibrary(): typeof Yaml {
   return createRequire(import.meta.url)(import.meta.url.endsWith(".ts") ? "yaml" : "./yaml.js") as typeof Yaml;
 }
 
-/** Decodes a file in UTF-8, or in UTF-16 with a byte-order mark, which Windows PowerShell writes. */
-export function decodeYaml(bytes: Uint8Array): string {
-  const byteOrderMark = Buffer.from(bytes.subarray(0, 2)).toString("hex");
-  if (byteOrderMark === "fffe") return Buffer.from(bytes).toString("utf16le", 2);
-  if (byteOrderMark === "feff") return Buffer.from(bytes).swap16().toString("utf16le", 2);
-  return Buffer.from(bytes).toString("utf8");
-}
-
 /**
  * Parses a file, and returns `null` if it is empty. Integers become bigints. If a key is repeated, the last value wins.
  * Throws if the text is invalid.
  */
 export function parseGoYaml(text: string): unknown {
+  // YAML forbids NUL, but the library accepts it in a key. Such a key would count as unknown, and be ignored.
   if (text.includes("\0")) throw new Error("it contains NUL characters: save it as UTF-8");
   const yaml = loadYamlLibrary();
   // The library does not treat a lone carriage return as a line break.

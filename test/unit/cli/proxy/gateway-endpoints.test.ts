@@ -6,7 +6,7 @@ import { addressOf } from "../../../../server/proxy/tcp/remote-picker.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
-function fileWith(text: string): string {
+function fileWith(text: string | Buffer): string {
   const path = join(tempFolder(), "endpoints");
   writeFileSync(path, text);
   return path;
@@ -18,6 +18,11 @@ test.each([
   ["# members\r\na:65535 # b:1\r\n#c:1", ["a:65535"]],
 ])("the file %j lists %j", async (text, addresses) => {
   expect((await readEndpointsFile(fileWith(text))).map(addressOf)).toEqual(addresses);
+});
+
+test("the file may be UTF-16 with a byte-order mark", async () => {
+  const path = fileWith(Buffer.from("\uFEFFa:1\r\n", "utf16le"));
+  expect((await readEndpointsFile(path)).map(addressOf)).toEqual(["a:1"]);
 });
 
 test.each(["a:65536", "a:", "ENDPOINTS=a:1", "'a:1"])("a file with %j is refused", async (text) => {

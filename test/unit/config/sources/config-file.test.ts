@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { decodeYaml } from "../../../../server/config/sources/go-yaml.ts";
+import { fileText } from "../../../../server/config/sources/file-text.ts";
 import { loadRefusal, loadValid, loadWarnings } from "../load.ts";
 
 /** Reproduces the quirks of the sample file that etcd ships: empty keys, removed keys, and TLS settings without TLS. */
@@ -160,7 +160,6 @@ discovery-config:
     ["name: {a: b}", "invalid value for name in /etcd.yml: the value has the wrong type"],
     ["data-dir: a\nData-Dir: b", "data-dir and Data-Dir are the same key"],
     ["name: a\n---\ndata-dir: d", 'settings after a second "---"'],
-    ["data-dir: caf\uFFFD", "save the file as UTF-8"],
     ["d\0a\0", "save it as UTF-8"],
     ["- a", "cannot read the configuration file /etcd.yml: the file must contain a mapping of keys to values"],
     ["peer-transport-security: 3", "invalid peer-transport-security"],
@@ -212,9 +211,13 @@ discovery-config:
     expect(loadValid("--config-file /etcd.yml", withFile(text))).toMatchObject(config);
   });
 
+  test("is refused in a legacy encoding, because a path in it would name another file", () => {
+    expect(() => fileText(Buffer.from("data-dir: café", "latin1"))).toThrow("save it as UTF-8");
+  });
+
   test("may be UTF-16 with a byte-order mark", () => {
     const bytes = Buffer.from("\uFEFFdata-dir: dé", "utf16le");
-    expect([decodeYaml(bytes), decodeYaml(Buffer.from(bytes).swap16())]).toEqual(["data-dir: dé", "data-dir: dé"]);
+    expect([fileText(bytes), fileText(Buffer.from(bytes).swap16())]).toEqual(["data-dir: dé", "data-dir: dé"]);
   });
 
   test("is refused if it does not exist", () => {

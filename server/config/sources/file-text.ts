@@ -1,0 +1,10 @@
+import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
+
+/** Decodes a user's file. Like etcd, it accepts UTF-8, and UTF-16 with a byte-order mark. It throws on other bytes. */
+export function fileText(bytes: Uint8Array): string {
+  try {
+    return new TextDecoder(getBOMEncoding(bytes) ?? "utf-8", { fatal: true }).decode(bytes);
+  } catch (error) {
+    throw new Error("the file is not valid UTF-8: save it as UTF-8", { cause: error });
+  }
+}
