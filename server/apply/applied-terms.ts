@@ -11,6 +11,7 @@ import {
   withLandmark,
   type TermHistory,
 } from "../base/term-history.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import { hasRequest } from "../proto/entry-request.ts";
 import type { Entry } from "../proto/raft-message.ts";
 
@@ -24,7 +25,7 @@ export class AppliedTerms {
   }
 
   load(row: Uint8Array): void {
-    this.#history = parseTermHistory(new TextDecoder().decode(row)) ?? this.#history;
+    this.#history = parseTermHistory(decodeUtf8(row)) ?? this.#history;
   }
 
   /** Begins at the store's position if the row is missing, or if a release without it has applied later terms. */

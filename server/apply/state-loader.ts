@@ -1,5 +1,6 @@
 import type { Index, Revision, Term } from "../base/ids.ts";
 import { runToCompletion, type Slices } from "../base/slices.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import type { ConfState } from "../proto/raft-message.ts";
 import { KEY_PREFIX, META, PRIVATE_ROWS, splitBucketKey } from "../backend/buckets.ts";
 import type { AnyBucket } from "../backend/buckets.ts";
@@ -111,14 +112,14 @@ export class StateLoader {
       case "alarm":
         return alarms.load(key);
       case "meta":
-        this.#meta.set(decodeText(key), value);
+        this.#meta.set(decodeUtf8(key), value);
         return;
       case "private":
-        if (decodeText(key) === decodeText(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
-        else if (decodeText(key) === decodeText(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
-        else if (decodeText(key) === decodeText(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
-        else if (decodeText(key) === decodeText(PRIVATE_ROWS.terms)) this.#targets.terms.load(value);
-        else if (decodeText(key) === decodeText(PRIVATE_ROWS.memoryAlarm))
+        if (decodeUtf8(key) === decodeUtf8(PRIVATE_ROWS.dbSize)) this.#dbSize = readUint64(value);
+        else if (decodeUtf8(key) === decodeUtf8(PRIVATE_ROWS.failedEntries)) failedEntries.load(value);
+        else if (decodeUtf8(key) === decodeUtf8(PRIVATE_ROWS.divergedAt)) failedEntries.loadDivergence(value);
+        else if (decodeUtf8(key) === decodeUtf8(PRIVATE_ROWS.terms)) this.#targets.terms.load(value);
+        else if (decodeUtf8(key) === decodeUtf8(PRIVATE_ROWS.memoryAlarm))
           this.#targets.indexMemory.loadCausedNoSpaceAlarm();
         return;
       case "auth":
@@ -152,7 +153,7 @@ export class StateLoader {
     }
     const confState = this.#metaRow(META.confState);
     const version = this.#metaRow(META.storageVersion);
-    if (version) storageVersion.load(decodeText(version));
+    if (version) storageVersion.load(decodeUtf8(version));
     const recovered: RecoveredState = {
       index: this.#metaCounter(META.consistentIndex),
       term: this.#metaCounter(META.term),
@@ -164,7 +165,7 @@ export class StateLoader {
   }
 
   #metaRow(name: Uint8Array): Uint8Array | undefined {
-    return this.#meta.get(decodeText(name));
+    return this.#meta.get(decodeUtf8(name));
   }
 
   #metaCounter(name: Uint8Array): number {
@@ -176,8 +177,4 @@ export class StateLoader {
     const row = this.#metaRow(name);
     return (row && decodeRevision(row)?.main) ?? -1;
   }
-}
-
-function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes);
 }

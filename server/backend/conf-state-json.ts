@@ -1,5 +1,6 @@
 import { parseIdJson } from "../base/id-json.ts";
 import type { NodeId } from "../base/ids.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import type { ConfState } from "../proto/raft-message.ts";
 
 interface ConfStateJson {
@@ -26,7 +27,7 @@ export function confStateJson(state: ConfState): Uint8Array {
 
 /** Decodes the row that `confStateJson` encodes. */
 export function parseConfState(row: Uint8Array): ConfState {
-  const json = parseIdJson(new TextDecoder().decode(row)) as ConfStateJson;
+  const json = parseIdJson(decodeUtf8(row)) as ConfStateJson;
   return {
     voters: json.voters ?? [],
     learners: json.learners ?? [],

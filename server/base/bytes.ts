@@ -46,3 +46,8 @@ export function isZero(bytes: Uint8Array, from: number, to: number): boolean {
 export function plainBytes({ buffer, byteOffset, length }: Uint8Array): Uint8Array {
   return new Uint8Array(buffer, byteOffset, length);
 }
+
+/** Views the bytes as a Buffer, without copying them. */
+export function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+}

@@ -18,3 +18,8 @@ export const NO_NODE: NodeId = 0n;
 export function hexId(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
+
+/** Parses a hexadecimal ID. Returns undefined if it is invalid. */
+export function parseHexId(text: string): bigint | undefined {
+  return /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined;
+}

@@ -1,6 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Metadata, type Client as Channel, type ClientDuplexStream } from "@grpc/grpc-js";
+import { asBuffer } from "../base/bytes.ts";
 import { LINGER_MARK, REDIRECT_MARK } from "../rpc/redirect-mark.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { pause } from "../timers/pause.ts";
@@ -209,8 +210,4 @@ function toGrpcMetadata({ metadata = {} }: CallOptions): Metadata {
   const result = new Metadata();
   for (const [key, value] of Object.entries(metadata)) result.set(key, value);
   return result;
-}
-
-function asBuffer(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 }

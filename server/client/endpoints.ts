@@ -1,6 +1,6 @@
-import { isIP } from "node:net";
 import { connectivityState, credentials, type Client as Channel } from "@grpc/grpc-js";
 import { channelCredentials, type ClientTls, type ClientTlsFiles } from "./client-tls.ts";
+import { grpcTarget, hostOf, isEncrypted, isPlaintextUrl, sniName } from "./grpc-target.ts";
 import { redialingClient } from "./redialing-channel.ts";
 
 export type { ClientTls } from "./client-tls.ts";
@@ -39,12 +39,6 @@ const CHANNEL_OPTIONS = {
   "grpc.max_reconnect_backoff_ms": 1000,
 };
 
-/**
- * A placeholder SNI name for endpoints that are IP addresses. Node does not accept an IP address as the server name
- * (RFC 6066).
- */
-const PLACEHOLDER_SERVER_NAME = "address.invalid";
-
 const LOOPBACK = /^(?:localhost|127\.[\d.]+|::1)$/i;
 
 /** The gRPC channels to all endpoints of a client, one of which is in use. */
@@ -71,17 +65,15 @@ export class Endpoints {
       "grpc.keepalive_timeout_ms": keepalive.timeoutMs,
     };
     this.#channels = endpoints.map((endpoint) => {
-      const isSecure = /^(https|unixs):/.test(endpoint) || (tls !== undefined && !isPlaintextUrl(endpoint));
       const target = grpcTarget(endpoint);
       // grpc-js would send even loopback connections through $https_proxy. Go clients never do.
       const channelOptions =
-        ignoresProxy || LOOPBACK.test(parseHost(target))
+        ignoresProxy || LOOPBACK.test(hostOf(target))
           ? { ...commonOptions, "grpc.enable_http_proxy": 0 }
           : commonOptions;
-      if (!isSecure) return redialingClient(target, credentials.createInsecure(), channelOptions);
-      const name = tls?.serverName ?? parseHost(target);
-      const sniName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;
-      const options = { ...channelOptions, "grpc.ssl_target_name_override": sniName };
+      if (!isEncrypted(endpoint, tls)) return redialingClient(target, credentials.createInsecure(), channelOptions);
+      const name = tls?.serverName ?? hostOf(target);
+      const options = { ...channelOptions, "grpc.ssl_target_name_override": sniName(name) };
       return redialingClient(target, channelCredentials(tls ?? {}, name), options);
     });
   }
@@ -125,21 +117,4 @@ export class Endpoints {
   close(): void {
     for (const channel of this.#channels) channel.close();
   }
-}
-
-/** Checks whether an endpoint's scheme rules out TLS. */
-export function isPlaintextUrl(endpoint: string): boolean {
-  return /^(http|unix):/.test(endpoint);
-}
-
-function grpcTarget(endpoint: string): string {
-  const [, scheme = "", rest = ""] = /^(https?|unixs?):\/\/(.*)$/.exec(endpoint) ?? [];
-  if (scheme.startsWith("unix")) return `unix:${rest}`;
-  return scheme === "" ? endpoint : rest.replace(/\/$/, "");
-}
-
-/** Returns the host of `host:port` or `[address]:port`. Any other target is returned unchanged. */
-function parseHost(target: string): string {
-  const [, bracketed, unbracketed] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
-  return bracketed ?? unbracketed ?? target;
 }

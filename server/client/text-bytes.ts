@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { asBuffer } from "../base/bytes.ts";
 
 /** A byte that is not UTF-8 is represented by the lone surrogate at this offset, as in Python's PEP 383. */
 const ESCAPE_OFFSET = 0xdc00;
@@ -8,7 +9,7 @@ const ESCAPED_BYTE = /([\udc80-\udcff])/u;
 
 /** Decodes UTF-8 without losing anything, so that `encodeText` returns the same bytes. */
 export function decodeText(bytes: Uint8Array): string {
-  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const buffer = asBuffer(bytes);
   if (isUtf8(buffer)) return buffer.toString();
   return buffer.toString("latin1").replaceAll(NON_ASCII, (match) => {
     const sequence = Buffer.from(match, "latin1");

@@ -1,6 +1,7 @@
 import { assert, unreachable } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { NodeId } from "../base/ids.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import { ConfChangeType } from "../proto/raft-message.ts";
 import type { ConfChange, ConfChangeSingle, ConfChangeV2 } from "../proto/raft-message.ts";
 import { parseMemberContext } from "./member-json.ts";
@@ -190,5 +191,5 @@ class Planner {
 
 function parseContext(context: Uint8Array | undefined): MemberContext | undefined {
   if (!context || context.length === 0) return undefined;
-  return parseMemberContext(new TextDecoder().decode(context));
+  return parseMemberContext(decodeUtf8(context));
 }

@@ -1,3 +1,5 @@
+import { decodeUtf8 } from "../base/utf8-text.ts";
+
 /**
  * Checks whether a row of etcd's database lists a current member as removed. A restore by etcdctl 3.4 keeps the old
  * cluster's removed IDs, and may give one of them to a new member.
@@ -6,5 +8,5 @@ export function isStaleRemoval(
   { bucket, key }: { readonly bucket: string; readonly key: Uint8Array },
   memberKeys: ReadonlySet<string>,
 ): boolean {
-  return bucket === "members_removed" && memberKeys.has(new TextDecoder().decode(key));
+  return bucket === "members_removed" && memberKeys.has(decodeUtf8(key));
 }

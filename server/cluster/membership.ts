@@ -3,6 +3,7 @@ import { DomainError } from "../base/domain-error.ts";
 import type { Fault } from "../base/domain-error.ts";
 import { hexId } from "../base/ids.ts";
 import type { NodeId } from "../base/ids.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import { ConfChangeTransition } from "../proto/raft-message.ts";
 import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
 import { CLUSTER } from "../backend/buckets.ts";
@@ -80,12 +81,12 @@ export class Membership implements CurrentMembers {
 
   /** Loads a row of the `members`, `members_removed` or `cluster` bucket. */
   load(bucket: "members" | "members_removed" | "cluster", key: Uint8Array, value: Uint8Array): void {
-    const [name, text] = [decode(key), decode(value)];
+    const [name, text] = [decodeUtf8(key), decodeUtf8(value)];
     if (bucket === "members") this.#set(parseMemberContext(text).member);
     else if (bucket === "members_removed") this.#removed.add(BigInt(`0x${name}`));
-    else if (name === decode(CLUSTER.clusterVersion)) this.#clusterVersion = text;
-    else if (name === decode(CLUSTER.downgrade)) this.#downgrade = parseDowngrade(text);
-    else if (name === decode(CLUSTER.switchovers)) this.#switchovers = Number(text);
+    else if (name === decodeUtf8(CLUSTER.clusterVersion)) this.#clusterVersion = text;
+    else if (name === decodeUtf8(CLUSTER.downgrade)) this.#downgrade = parseDowngrade(text);
+    else if (name === decodeUtf8(CLUSTER.switchovers)) this.#switchovers = Number(text);
   }
 
   /** Validates a change without applying it. Throws the DomainError with which it would be rejected. */
@@ -212,8 +213,4 @@ function withZeroedNodeIds<Change extends ConfChange | ConfChangeV2>(change: Cha
 
 function encode(text: string): Uint8Array {
   return new TextEncoder().encode(text);
-}
-
-function decode(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes);
 }

@@ -1,9 +1,8 @@
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import { parseMemberContext } from "./member-json.ts";
 
 /** A node of the v2 store: a value or a directory. */
 type Tree = string | { readonly [name: string]: Tree };
-
-const decoder = new TextDecoder();
 
 /**
  * The membership in the format of etcd's v2 store, which a snapshot message carries in addition to the database. Kvorum
@@ -17,9 +16,9 @@ export class V2Store {
 
   /** Loads a row of the database. Rows that hold neither membership nor the cluster version are skipped. */
   load(bucket: string, key: Uint8Array, value: Uint8Array): void {
-    if (bucket === "members") this.#members[decoder.decode(key)] = memberTree(decoder.decode(value));
-    else if (bucket === "members_removed") this.#removed[decoder.decode(key)] = "";
-    else if (bucket === "cluster" && decoder.decode(key) === "clusterVersion") this.#version = decoder.decode(value);
+    if (bucket === "members") this.#members[decodeUtf8(key)] = memberTree(decodeUtf8(value));
+    else if (bucket === "members_removed") this.#removed[decodeUtf8(key)] = "";
+    else if (bucket === "cluster" && decodeUtf8(key) === "clusterVersion") this.#version = decodeUtf8(value);
   }
 
   /** Encodes the store as the `data` of a Raft snapshot. */
@@ -58,7 +57,7 @@ interface StoredNode {
  * directories after the last user is deleted (etcd membership/storev2.go: IsMetaStoreOnly).
  */
 export function hasV2Content(data: Uint8Array): boolean {
-  const { Root } = JSON.parse(decoder.decode(data)) as { readonly Root?: StoredNode };
+  const { Root } = JSON.parse(decodeUtf8(data)) as { readonly Root?: StoredNode };
   const children = (node: StoredNode): readonly StoredNode[] => Object.values(node.Children ?? {});
   return Object.entries(Root?.Children ?? {}).some(
     ([name, node]) => name !== "0" && (name === "2" ? children(node).flatMap(children) : children(node)).length > 0,

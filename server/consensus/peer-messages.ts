@@ -1,6 +1,7 @@
 import { must } from "../base/assert.ts";
 import { NO_NODE, type ClusterId, type NodeId } from "../base/ids.ts";
 import { parseTermHistory } from "../base/term-history.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { LogClient } from "../ports/log.ts";
 import { pause } from "../ports/pause.ts";
@@ -225,7 +226,7 @@ async function receiveSnapshot(
   const { snapshot } = message;
   if (!snapshot) throw new Error("the snapshot message has no metadata");
   const { metadata } = snapshot;
-  const terms = message.context && parseTermHistory(new TextDecoder().decode(message.context));
+  const terms = message.context && parseTermHistory(decodeUtf8(message.context));
   if (standbyGuard.refusesSnapshot(terms)) throw new Error("this member holds entries that the snapshot lacks");
   const store = await snapshots.receiveSnapshot({ ...metadata, terms }, body, onProgress);
   await waitForLeader(options, message);

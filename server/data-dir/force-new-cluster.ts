@@ -1,4 +1,5 @@
 import { hexId, type Index, type NodeId } from "../base/ids.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import { parseMemberContext, type MemberContext } from "../cluster/member-json.ts";
 import { ConfChangeType, EntryType, type ConfChangeV2, type ConfState, type Entry } from "../proto/raft-message.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -134,7 +135,7 @@ function hasNoEffect(change: ConfChangeV2, voters: ReadonlySet<NodeId>): boolean
 }
 
 function parseChangeContext({ context }: ConfChangeV2): MemberContext {
-  return parseMemberContext(context && context.length > 0 ? new TextDecoder().decode(context) : "{}");
+  return parseMemberContext(context && context.length > 0 ? decodeUtf8(context) : "{}");
 }
 
 function notVoterMessage(selfId: NodeId): string {

@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import { Client } from "../client/client.ts";
 import type { CallOptions } from "../client/calls.ts";
 import type { ClientTls } from "../client/client-tls.ts";
@@ -97,8 +98,4 @@ function prefixRange(prefix: string): { readonly key: Uint8Array; readonly range
 
 function encodeUtf8(value: string): Uint8Array {
   return new TextEncoder().encode(value);
-}
-
-function decodeUtf8(value: Uint8Array): string {
-  return new TextDecoder().decode(value);
 }

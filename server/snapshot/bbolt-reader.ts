@@ -1,5 +1,6 @@
 import { must } from "../base/assert.ts";
 import { compareBytes } from "../base/bytes.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import type { DiskFile } from "../ports/disk.ts";
 import {
   BUCKET_FLAG,
@@ -143,7 +144,7 @@ export class BboltReader {
         const [key, value] = leaf.row(i);
         if (leaf.rowFlags(i) !== BUCKET_FLAG || value.length < BUCKET_HEADER_BYTES)
           throw this.#formatError("the root contains an entry that is not a bucket");
-        yield { name: new TextDecoder().decode(key), value };
+        yield { name: decodeUtf8(key), value };
       }
   }
 

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { equalBytes } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import type { Revision } from "../base/ids.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import type { DiskFile } from "../ports/disk.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { WireReader } from "../proto/wire.ts";
@@ -104,7 +105,7 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
       for (const [key, value] of rows) {
         hash = crc32c(value, crc32c(key, hash));
         if (bucket === "key") revision = countRow(file, key, value, keys);
-        else if (bucket === "meta" && decodeText(key) === "storageVersion") version = decodeText(value);
+        else if (bucket === "meta" && decodeUtf8(key) === "storageVersion") version = decodeUtf8(value);
       }
   }
   return { hash, revision, totalKey: keys.countLive(), totalSize: reader.databaseBytes, version };
@@ -139,8 +140,4 @@ export function userKey(file: DiskFile, value: Uint8Array): Uint8Array {
     throw error;
   }
   return new Uint8Array();
-}
-
-function decodeText(bytes: Uint8Array): string {
-  return new TextDecoder().decode(bytes);
 }

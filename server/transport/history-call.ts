@@ -1,9 +1,9 @@
-import { hexId, type ClusterId } from "../base/ids.ts";
+import { type ClusterId, hexId, parseHexId } from "../base/ids.ts";
 import { formatTermHistory, parseTermHistory } from "../base/term-history.ts";
 import type { LogHistory } from "../ports/log-comparison.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import { requireMethod, sendBody, type Exchange } from "./http-exchange.ts";
-import { getHeader, parseHexId } from "./network-identity.ts";
+import { getHeader } from "./network-identity.ts";
 import type { PeerClient, PeerResponse } from "./peer-client.ts";
 
 /** Kvorum's own path for a member's term history. */

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type NodeId } from "../base/ids.ts";
-import { getHeader, parseHexId } from "./network-identity.ts";
+import { hexId, type NodeId, parseHexId } from "../base/ids.ts";
+import { getHeader } from "./network-identity.ts";
 
 /**
  * The header in which a member in a pod lists the peers that it is in contact with, when it accepts a stream. Entries

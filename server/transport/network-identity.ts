@@ -80,8 +80,3 @@ export function getHeader(headers: IncomingHttpHeaders, name: string): string | 
 export function senderUrls(headers: IncomingHttpHeaders): readonly string[] {
   return (getHeader(headers, "x-peerurls") ?? "").split(",").filter((url) => URL.canParse(url));
 }
-
-/** Parses a hexadecimal ID from a header or a path. Returns undefined if it is invalid. */
-export function parseHexId(text: string): bigint | undefined {
-  return /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined;
-}

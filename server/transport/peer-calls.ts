@@ -1,7 +1,8 @@
 import { plainBytes } from "../base/bytes.ts";
 import { crc32c } from "../base/crc32c.ts";
 import { DomainError } from "../base/domain-error.ts";
-import { hexId, type ClusterId } from "../base/ids.ts";
+import { type ClusterId, hexId, parseHexId } from "../base/ids.ts";
+import { decodeUtf8 } from "../base/utf8-text.ts";
 import type { Clock } from "../ports/clock.ts";
 import { PeerCallError } from "../ports/peer-call-error.ts";
 import type { EntryOutcome, PeerCalls, RecordRevision } from "../ports/network.ts";
@@ -21,7 +22,7 @@ import {
   RECORD_PREFIX,
   RENEWALS_PATH,
 } from "./peer-paths.ts";
-import { getHeader, parseHexId } from "./network-identity.ts";
+import { getHeader } from "./network-identity.ts";
 import { CallLimiter } from "./call-limiter.ts";
 import type { PeerCall, PeerResponse, PeerClient } from "./peer-client.ts";
 import { findFault } from "./peer-fault-messages.ts";
@@ -242,8 +243,4 @@ function parseRecord({ headers, body }: PeerResponse): Uint8Array {
 function parseBoolean(text: string): boolean {
   if (text !== "true" && text !== "false") throw new SyntaxError(`"${text.slice(0, 20)}" is neither true nor false`);
   return text === "true";
-}
-
-function decodeUtf8(body: Buffer): string {
-  return body.toString("utf8");
 }

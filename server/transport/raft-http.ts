@@ -1,12 +1,12 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type NodeId } from "../base/ids.ts";
+import { hexId, type NodeId, parseHexId } from "../base/ids.ts";
 import type { DataMismatch } from "../ports/peer-handlers.ts";
 import { decodeMessage } from "../proto/raft-codec.ts";
 import type { Message } from "../proto/raft-message.ts";
 import { WireError } from "../proto/wire-error.ts";
 import { requireMethod, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import { readMessage } from "./read-message.ts";
-import { getHeader, validatePeerHeaders, parseHexId, senderUrls } from "./network-identity.ts";
+import { getHeader, senderUrls, validatePeerHeaders } from "./network-identity.ts";
 import { DUPLICATE_PROCESS_STATUS } from "./safeguards/peer-process-check.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";

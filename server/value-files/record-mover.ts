@@ -1,6 +1,6 @@
 import { bucketRange } from "../backend/buckets.ts";
 import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
-import { ScanBudget } from "../backend/scan-budget.ts";
+import { ROW_OVERHEAD_BYTES, ScanBudget } from "../backend/scan-budget.ts";
 import type { RowStore, StoreRow } from "../backend/store.ts";
 import { concatBytes } from "../base/bytes.ts";
 import type { Pins } from "../base/pins.ts";
@@ -14,8 +14,6 @@ import { resolvedBytes, resolveRows, takeRows } from "./value-scan.ts";
 const SCAN_BYTES = 64 * 1024;
 /** The most reads that share one scan. Opening a scan costs several times as much as a read. */
 const MAX_READS_PER_SCAN = 64;
-/** The memory that an open scan needs for a moved row, in addition to its old value. */
-const ROW_OVERHEAD_BYTES = 256;
 
 /** The components of a store with value files. */
 export interface StoreComponents {

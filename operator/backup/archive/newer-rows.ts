@@ -1,4 +1,5 @@
 import { encodeRevision } from "../../../server/backend/revision.ts";
+import { asBuffer } from "../../../server/base/bytes.ts";
 import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
 import type { DiskFile } from "../../../server/ports/disk.ts";
 import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
@@ -65,7 +66,7 @@ export class NewerRows {
   async *rowBatches(): AsyncGenerator<readonly SnapshotRow[]> {
     for (const { position, length } of this.#chunks.toReversed()) {
       const chunk = await this.#file.read(position, length);
-      const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
+      const bytes = asBuffer(chunk);
       const rows: SnapshotRow[] = [];
       for (let offset = 0; offset < length;) {
         const recordOffset = offset + ROW_HEADER_BYTES + bytes.readUInt8(offset);

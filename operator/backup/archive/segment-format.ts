@@ -2,6 +2,7 @@ import { hash } from "node:crypto";
 import { promisify } from "node:util";
 import { zstdCompress, zstdDecompress } from "node:zlib";
 import type { RevisionKey } from "../../../server/backend/revision.ts";
+import { asBuffer } from "../../../server/base/bytes.ts";
 import { JobError } from "../job/job-error.ts";
 
 /**
@@ -84,7 +85,7 @@ export async function encodeSegment(header: SegmentHeader, rows: readonly Uint8A
 
 /** Validates and decodes a segment. If it is invalid, throws a JobError that describes the problem. */
 export async function decodeSegment(stored: Uint8Array): Promise<Segment> {
-  const bytes = Buffer.from(stored.buffer, stored.byteOffset, stored.length);
+  const bytes = asBuffer(stored);
   if (bytes.length < BODY_OFFSET || !MAGIC.equals(bytes.subarray(0, MAGIC.length)))
     throw new JobError("Damaged", "it does not begin as a segment does");
   const format = bytes.readUInt8(MAGIC.length);

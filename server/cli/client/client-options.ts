@@ -4,7 +4,7 @@ import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import type { ClientTls } from "../../client/client-tls.ts";
 import type { ClientOptions } from "../../client/client.ts";
-import { isPlaintextUrl } from "../../client/endpoints.ts";
+import { isPlaintextUrl } from "../../client/grpc-target.ts";
 import type { UserLogin } from "../../client/login.ts";
 import { parseDuration } from "../../config/values/duration.ts";
 import { CommandError, ExitCode } from "../command-error.ts";

@@ -14,6 +14,7 @@ import {
 import { bucketKey, META } from "../../backend/buckets.ts";
 import type { Store } from "../../backend/store.ts";
 import { readUint64 } from "../../backend/uint64.ts";
+import { decodeUtf8 } from "../../base/utf8-text.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { walExists } from "../../wal/wal.ts";
 import { CommandError } from "../command-error.ts";
@@ -66,7 +67,7 @@ export async function migrateStorageVersion({ dataDir, target, isForced, waitMs 
 async function detectVersion(store: Store): Promise<MinorVersion> {
   const [stored, term] = await store.getMany([META.storageVersion, META.term].map((row) => bucketKey("meta", row)));
   if (stored !== undefined) {
-    const text = new TextDecoder().decode(stored);
+    const text = decodeUtf8(stored);
     return must(parseStoredVersion(text), "a stored version has the form X.Y.Z");
   }
   if (term === undefined || readUint64(term) === 0) throw new CommandError("missing term information");

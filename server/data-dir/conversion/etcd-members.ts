@@ -1,4 +1,5 @@
 import { hexId, type Index, type NodeId } from "../../base/ids.ts";
+import { decodeUtf8 } from "../../base/utf8-text.ts";
 import { parseMemberContext } from "../../cluster/member-json.ts";
 import type { Member } from "../../cluster/member.ts";
 import { decodeConfChange } from "../../proto/raft-codec-confchange.ts";
@@ -81,7 +82,7 @@ function raftMembers({ voters, learners }: ConfState, changes: readonly Entry[])
     const known = members.get(nodeId);
     if (type === ConfChangeType.RemoveNode) members.delete(nodeId);
     else if (type === ConfChangeType.UpdateNode) continue;
-    else if (parseMemberContext(new TextDecoder().decode(context)).isPromote) {
+    else if (parseMemberContext(decodeUtf8(context)).isPromote) {
       if (known) members.set(nodeId, { ...known, isLearner: false });
     } else if (!known) {
       const isLearner = type === ConfChangeType.AddLearnerNode;
@@ -92,7 +93,7 @@ function raftMembers({ voters, learners }: ConfState, changes: readonly Entry[])
 }
 
 function addedMember({ data }: Entry): Member {
-  return parseMemberContext(new TextDecoder().decode(decodeConfChange(data).context)).member;
+  return parseMemberContext(decodeUtf8(decodeConfChange(data).context)).member;
 }
 
 /**

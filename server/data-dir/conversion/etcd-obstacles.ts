@@ -1,5 +1,6 @@
 import type { StateMachine } from "../../apply/state-machine.ts";
 import { hexId } from "../../base/ids.ts";
+import { decodeUtf8 } from "../../base/utf8-text.ts";
 import { parseMemberContext } from "../../cluster/member-json.ts";
 import { isKvorumOnlyEntry } from "../../proto/kvorum-only.ts";
 import { decodeConfChange } from "../../proto/raft-codec-confchange.ts";
@@ -43,6 +44,6 @@ export function findEtcdObstacle(
 
 /** A learner that replaces a voter may share its peer URLs, and etcd would then reject what the others accept. */
 function addsSuccessor({ type, data }: Entry): boolean {
-  const context = type === EntryType.ConfChange ? new TextDecoder().decode(decodeConfChange(data).context) : "";
+  const context = type === EntryType.ConfChange ? decodeUtf8(decodeConfChange(data).context) : "";
   return context !== "" && parseMemberContext(context).member.replaces !== undefined;
 }

@@ -1,6 +1,6 @@
 import { hexId } from "../../base/ids.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
-import { parseHexId, permitFromJson, permitJson, type Permit } from "./permit.ts";
+import { parseIdField, permitFromJson, permitJson, type Permit } from "./permit.ts";
 
 /** The format version that this release writes. A higher one means that a newer release wrote the file. */
 const FORMAT_VERSION = 1;
@@ -67,7 +67,7 @@ function memberJson({ selfId, clusterId }: MemberIdentity): Readonly<Record<stri
 }
 
 function parseMember(fields: Readonly<Record<string, unknown>>): MemberIdentity {
-  return { selfId: parseHexId(fields, "memberId"), clusterId: parseHexId(fields, "etcdClusterId") };
+  return { selfId: parseIdField(fields, "memberId"), clusterId: parseIdField(fields, "etcdClusterId") };
 }
 
 function requireObject(value: unknown, description: string): Readonly<Record<string, unknown>> {

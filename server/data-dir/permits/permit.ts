@@ -82,15 +82,15 @@ export function permitFromJson(value: unknown): Permit {
       return {
         ...common,
         mode,
-        memberId: parseHexId(permit, "memberId"),
-        etcdClusterId: parseHexId(permit, "etcdClusterId"),
+        memberId: parseIdField(permit, "memberId"),
+        etcdClusterId: parseIdField(permit, "etcdClusterId"),
       };
     case "Adopt":
       return {
         ...common,
         mode,
-        memberId: parseHexId(permit, "memberId"),
-        etcdClusterId: parseHexId(permit, "etcdClusterId"),
+        memberId: parseIdField(permit, "memberId"),
+        etcdClusterId: parseIdField(permit, "etcdClusterId"),
         formerClusterUid: requireString(permit, "formerClusterUid"),
       };
     default:
@@ -123,7 +123,7 @@ export function isSamePermit(a: Permit, b: Permit): boolean {
  * Parses a 64-bit ID in a field of a JSON object. IDs are lower-case hexadecimal without 0x, as everywhere outside
  * gRPC.
  */
-export function parseHexId(fields: Readonly<Record<string, unknown>>, field: string): bigint {
+export function parseIdField(fields: Readonly<Record<string, unknown>>, field: string): bigint {
   const text = fields[field];
   if (typeof text === "string" && /^[0-9a-f]{1,16}$/.test(text) && !/^0+$/.test(text)) return BigInt(`0x${text}`);
   throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a 64-bit ID in lower-case hex`);

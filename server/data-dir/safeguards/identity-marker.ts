@@ -6,7 +6,7 @@ import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
 import { damagedFolderError, NewerFormatError } from "../data-folder-error.ts";
 import type { DataOrigin } from "./data-origin.ts";
 import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
-import { parseHexId } from "../permits/permit.ts";
+import { parseIdField } from "../permits/permit.ts";
 
 /** The marker file that ties a store to its WAL. Both folders have one. etcd's tools and LevelDB ignore it. */
 const MARKER_FILE = "kvorum.json";
@@ -125,9 +125,9 @@ function parseLogIdentity(fields: Fields): LogIdentity {
   if (origin !== undefined && typeof origin !== "string") throw new SyntaxError("the origin field is not a string");
   return {
     origin,
-    selfId: parseHexId(fields, "memberId"),
-    clusterId: parseHexId(fields, "clusterId"),
-    logId: parseHexId(fields, "log"),
+    selfId: parseIdField(fields, "memberId"),
+    clusterId: parseIdField(fields, "clusterId"),
+    logId: parseIdField(fields, "log"),
   };
 }
 

@@ -2,8 +2,7 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
 import type { StoreOperation } from "../../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
-import { plainBytes } from "../../base/bytes.ts";
-import { asBuffer } from "./leveldown-bytes.ts";
+import { asBuffer, plainBytes } from "../../base/bytes.ts";
 import { callLeveldown } from "./leveldown-database.ts";
 import { RECORD_RANGE, type ScanHistory } from "./scan-history.ts";
 

@@ -8,7 +8,7 @@ import { progressLog } from "../../ports/progress-log.ts";
 import type { MemberStoreOptions } from "../leveldb/leveldown-store.ts";
 import type { LinkedTables } from "./linked-tables.ts";
 import type { UncheckedRowsGuard } from "./unchecked-rows-guard.ts";
-import { ScanBudget } from "../../backend/scan-budget.ts";
+import { ROW_OVERHEAD_BYTES, ScanBudget } from "../../backend/scan-budget.ts";
 import { nodeClock } from "../node-clock.ts";
 import { concatBytes } from "../../base/bytes.ts";
 
@@ -16,8 +16,6 @@ import { concatBytes } from "../../base/bytes.ts";
 const MAX_COMPACTION_BYTES = 256 * 1024 * 1024;
 /** After each step, the migration pauses for this many times as long as the step took. */
 const PAUSE_FACTOR = 2;
-/** The memory that an open scan needs for a rewritten row, in addition to its old value. */
-const ROW_OVERHEAD_BYTES = 256;
 const WAITING_PAUSE_MS = 250;
 
 const WAITING = {

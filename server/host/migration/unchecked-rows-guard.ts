@@ -2,7 +2,7 @@ import { damageOfRow, overlaps, type DamagedRows } from "../../backend/damaged-r
 import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { compareBytes } from "../../base/bytes.ts";
 import { DamageError, type Damage } from "../../ports/damage-error.ts";
-import type { Manifest } from "../leveldb/leveldb-manifest.ts";
+import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
 import { findDamagedBlocks, isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
 import type { RowGuard } from "../leveldb/row-guard.ts";
 import { readDamagedRows, writeDamagedRows } from "./damaged-rows-file.ts";
@@ -16,15 +16,21 @@ export async function guardUncheckedRows(folder: string, manifest: Manifest): Pr
   const damaged: DamagedRows[] = [];
   for (const [file, rows] of recorded) {
     const table = manifest.tables.find(({ path }) => path === file);
-    const found = table && (await findDamagedBlocks(table));
-    const disordered = found?.find(isDisordered);
-    if (disordered) throw new DamageError("open", disordered.damage);
-    damaged.push(...(found ?? rows));
+    // If the table is gone, LevelDB has copied its wrong bytes to others, so the recorded rows stay damaged.
+    damaged.push(...(table ? await recheckTable(table) : rows));
   }
   await rejectDamagedTables(newestTables(manifest).filter(({ path }) => !recorded.has(path)));
   // The member must start even if the disk is full.
   if (recorded.size > 0) await writeDamagedRows(folder, damaged).catch(() => undefined);
   return new UncheckedRowsGuard(folder, damaged);
+}
+
+/** Returns the rows of a table that are still damaged. Throws if its keys are out of order, which aborts LevelDB. */
+async function recheckTable(table: TableFile): Promise<readonly DamagedRows[]> {
+  const damaged = await findDamagedBlocks(table);
+  const disordered = damaged.find(isDisordered);
+  if (disordered) throw new DamageError("open", disordered.damage);
+  return damaged;
 }
 
 /** Refuses the rows of the damaged blocks for good, because LevelDB may have copied them with valid checksums. */

@@ -1,4 +1,3 @@
-import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { RowStore } from "../../backend/store.ts";
@@ -6,25 +5,20 @@ import { CheckedRows, hasRows, writeFirstGroups } from "../../checksums/checked-
 import { DEFAULT_GROUP_LIMITS } from "../../checksums/group-editor.ts";
 import { damagedDigestsError, readGroups, type RowGroups } from "../../checksums/row-groups.ts";
 import { writeDurableFile } from "../../files/durable-file.ts";
-import { DamageError } from "../../ports/damage-error.ts";
-import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
-import { isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
 import { openLeveldownStore, type MemberStoreOptions } from "../leveldb/leveldown-store.ts";
 import type { TableCheck } from "../leveldb/row-guard.ts";
-import { readDamagedRows, writeDamagedRows } from "../migration/damaged-rows-file.ts";
-import { LinkedTables, LINKS_FOLDER, replacedTables } from "../migration/linked-tables.ts";
+import { writeDamagedRows } from "../migration/damaged-rows-file.ts";
+import { LINKS_FOLDER } from "../migration/linked-tables.ts";
 import { StoreMigration, verifyRead, type UncheckedTables } from "../migration/store-migration.ts";
-import { guardUncheckedRows } from "../migration/unchecked-rows-guard.ts";
+import { checkForMember, checkForTool, markAsClosed, protectUncheckedRows } from "./check-tables.ts";
 
 /**
  * Exists once every row of the store has a checksum. Without it, damage that hides all digests would make the rows look
  * like those of an older format.
  */
 export const CHECKSUMS_FILE = "checksums";
-/** Exists while a member has the store open, and after a crash. */
-const IN_USE_FILE = "in-use";
 
 export interface OpenRowsOptions {
   readonly member?: MemberStoreOptions | undefined;
@@ -105,7 +99,7 @@ async function withChecksums(
     isOldFormat: false,
     hasUncheckedRows: () => rows.hasUncheckedRows,
     beforeClose: migration ? () => migration.stop() : done,
-    afterClose: member ? () => nodeDisk.remove(join(folder, IN_USE_FILE)) : done,
+    afterClose: member ? () => markAsClosed(folder) : done,
   };
 }
 
@@ -132,46 +126,4 @@ async function markAsChecked(folder: string): Promise<void> {
   for (const name of await nodeDisk.list(folder))
     if (name.endsWith(".damaged")) await nodeDisk.remove(join(folder, name));
   await writeDurableFile(readableFilesDisk, join(folder, CHECKSUMS_FILE), "");
-}
-
-/** A tool refuses all damage, also that which LevelDB has copied to other tables in a store without checksums. */
-async function checkForTool(folder: string, manifest: Manifest, tables: readonly TableFile[]): Promise<undefined> {
-  const recorded = await readDamagedRows(folder);
-  const isLive = (file: string): boolean => manifest.tables.some(({ path }) => path === file);
-  const copied = recorded.find(({ damage }) => !isLive(damage.file));
-  if (copied) throw new DamageError("open", copied.damage);
-  const suspects = manifest.tables.filter(({ path }) => recorded.some(({ damage }) => damage.file === path));
-  return rejectDamagedTables([...new Set([...suspects, ...tables]), ...(await replacedTables(folder, manifest))]);
-}
-
-/**
- * A member reads no table unless it has crashed. LevelDB aborts the process on keys that damage has put out of order, and
- * would do so after every start, without naming the file.
- */
-async function checkForMember(folder: string, manifest: Manifest): Promise<undefined> {
-  const inUse = join(folder, IN_USE_FILE);
-  const suspects = (await nodeDisk.exists(inUse)) ? [...newestTables(manifest)] : [];
-  for (const table of manifest.tables) if ((await fileSize(table.path)) < table.sizeBytes) suspects.unshift(table);
-  await rejectDamagedTables(suspects, isDisordered);
-  // LevelDB may abort as soon as it opens. The member must start even if the disk is full.
-  return writeFile(inUse, "").then(
-    () => undefined,
-    () => undefined,
-  );
-}
-
-async function protectUncheckedRows(
-  folder: string,
-  manifest: Manifest,
-  member: MemberStoreOptions,
-  migrates: boolean,
-): Promise<UncheckedTables> {
-  const guard = await guardUncheckedRows(folder, manifest);
-  const tables = new LinkedTables(folder, async (found) => {
-    await guard.remember(found);
-    if (found[0]) member.onUnreadable(new DamageError("read", found[0].damage));
-  });
-  // LevelDB may begin a compaction as soon as it opens.
-  if (migrates) await tables.update();
-  return { guard, tables };
 }

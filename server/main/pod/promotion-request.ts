@@ -1,5 +1,5 @@
 import type { MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
-import { parseHexId } from "../../data-dir/permits/permit.ts";
+import { parseIdField } from "../../data-dir/permits/permit.ts";
 
 /** The sum of two such numbers leaves a cluster half of the exact integers. */
 const MAX_REVISION = 2 ** 51;
@@ -21,7 +21,7 @@ export function parsePromotionRequest(body: string): PromotionRequest {
     throw new SyntaxError(`${name} must be an integer from ${String(min)} to ${String(MAX_REVISION)}`);
   };
   return {
-    member: { selfId: parseHexId(fields, "memberId"), clusterId: parseHexId(fields, "etcdClusterId") },
+    member: { selfId: parseIdField(fields, "memberId"), clusterId: parseIdField(fields, "etcdClusterId") },
     bumpRevision: revision("bumpRevision", 1),
     seenRevision: revision("seenRevision", 0),
   };

@@ -1,6 +1,7 @@
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
-import { isEncrypted, type UpstreamTls } from "../upstream/upstream-channel.ts";
+import { isEncrypted } from "../../client/grpc-target.ts";
+import type { UpstreamTls } from "../upstream/upstream-channel.ts";
 import type { MetricsText } from "./proxy-http.ts";
 
 /** How long a member may take to respond. */

@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { messageOf } from "../../base/message-of.ts";
 import { byteString, type ByteString } from "../../base/byte-string.ts";
+import { decodeUtf8 } from "../../base/utf8-text.ts";
 import { prefixEnd } from "../../client/prefix-end.ts";
 import { renewalPeriodMs } from "../../client/renewal-period.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -127,9 +128,9 @@ export class ProxyRegistry {
   }
 
   #storeRecord(key: Uint8Array, value: Uint8Array): void {
-    const proxy = parseRecord(new TextDecoder().decode(value));
+    const proxy = parseRecord(decodeUtf8(value));
     if (proxy) this.#proxies.set(byteString(key), proxy);
-    else this.#options.logger.warn("unmarshal endpoint update failed", { key: new TextDecoder().decode(key) });
+    else this.#options.logger.warn("unmarshal endpoint update failed", { key: decodeUtf8(key) });
   }
 }
 

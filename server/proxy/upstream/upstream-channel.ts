@@ -1,4 +1,3 @@
-import { isIP } from "node:net";
 import { checkServerIdentity } from "node:tls";
 import {
   connectivityState,
@@ -7,6 +6,7 @@ import {
   type ChannelOptions,
   type Client as GrpcClient,
 } from "@grpc/grpc-js";
+import { grpcTarget, hostOf, isEncrypted, sniName } from "../../client/grpc-target.ts";
 import { redialingClient } from "../../client/redialing-channel.ts";
 import { RenewableCredentials } from "./renewable-credentials.ts";
 
@@ -36,9 +36,6 @@ export interface ChannelSettings {
   readonly pingsWithoutCalls?: boolean;
 }
 
-/** A placeholder server name for endpoints that are IP addresses, which Node does not accept for SNI (RFC 6066). */
-const PLACEHOLDER_SERVER_NAME = "address.invalid";
-
 /** The connection to one endpoint of the cluster. */
 export class UpstreamChannel {
   readonly endpoint: string;
@@ -50,7 +47,7 @@ export class UpstreamChannel {
    */
   constructor(endpoint: string, settings: ChannelSettings) {
     this.endpoint = endpoint;
-    const target = targetOf(endpoint);
+    const target = grpcTarget(endpoint);
     const options = channelOptions(settings);
     if (!isEncrypted(endpoint, settings.tls)) {
       const plaintext = new RenewableCredentials(() => credentials.createInsecure(), { isSecure: false });
@@ -58,10 +55,9 @@ export class UpstreamChannel {
       return;
     }
     const name = hostOf(target);
-    const serverName = isIP(name) === 0 ? name : PLACEHOLDER_SERVER_NAME;
     this.grpc = redialingClient(target, tlsCredentials(settings.tls ?? { pems: () => ({}) }, name), {
       ...options,
-      "grpc.ssl_target_name_override": serverName,
+      "grpc.ssl_target_name_override": sniName(name),
     });
   }
 
@@ -84,13 +80,6 @@ export class UpstreamChannel {
   }
 }
 
-/** Checks whether the connection to an endpoint uses TLS, by the same rules as etcd's client. */
-export function isEncrypted(endpoint: string, tls: UpstreamTls | undefined): boolean {
-  const [, scheme] = /^([a-z]+):/.exec(endpoint) ?? [];
-  if (scheme === "https" || scheme === "unixs") return true;
-  return scheme !== "http" && scheme !== "unix" && tls !== undefined;
-}
-
 function channelOptions(settings: ChannelSettings): ChannelOptions {
   const { maxSendBytes = -1, maxReceiveBytes = -1, keepaliveTimeMs = 0, keepaliveTimeoutMs = 0 } = settings;
   return {
@@ -105,18 +94,6 @@ function channelOptions(settings: ChannelSettings): ChannelOptions {
     ...(keepaliveTimeoutMs > 0 && { "grpc.keepalive_timeout_ms": keepaliveTimeoutMs }),
     ...(settings.pingsWithoutCalls && { "grpc.keepalive_permit_without_calls": 1 }),
   };
-}
-
-function targetOf(endpoint: string): string {
-  const [, scheme = "", rest = ""] = /^(https?|unixs?):\/\/(.*)$/.exec(endpoint) ?? [];
-  if (scheme.startsWith("unix")) return `unix:${rest}`;
-  return scheme === "" ? endpoint : (rest.split("/", 1)[0] ?? "");
-}
-
-/** Returns the host of `host:port` or `[address]:port`. Any other target is returned unchanged. */
-function hostOf(target: string): string {
-  const [, bracketed, unbracketed] = /^(?:\[([^\]]+)\]|([^:]+))(?::\d+)?$/.exec(target) ?? [];
-  return bracketed ?? unbracketed ?? target;
 }
 
 /**

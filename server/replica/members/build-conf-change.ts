@@ -1,6 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { NodeId } from "../../base/ids.ts";
+import { decodeUtf8 } from "../../base/utf8-text.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import {
   ConfChangeTransition,
@@ -18,7 +19,6 @@ export const SWAP_ADVICE =
   "Kvorum, or remove the old member, and then promote the learner";
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder();
 const CHANGE_ID = /"changeId":(\d+)/;
 
 export interface BuildConfChangeOptions {
@@ -75,7 +75,7 @@ export async function buildConfChange(
  * change is applied.
  */
 function withChangeId(id: bigint, context: Uint8Array | undefined, voterIds: readonly NodeId[]): Uint8Array {
-  const text = context === undefined ? "{}" : decoder.decode(context);
+  const text = context === undefined ? "{}" : decodeUtf8(context);
   const separator = text === "{}" ? "" : ",";
   return encoder.encode(`${text.slice(0, -1)}${separator}"changeId":${String(id)},"among":[${voterIds.join(",")}]}`);
 }
@@ -83,6 +83,6 @@ function withChangeId(id: bigint, context: Uint8Array | undefined, voterIds: rea
 /** Returns the request ID that `buildConfChange` has put into a change. */
 export function changeId(change: ConfChange | ConfChangeV2): bigint | undefined {
   if ("id" in change) return change.id;
-  const match = change.context && CHANGE_ID.exec(decoder.decode(change.context));
+  const match = change.context && CHANGE_ID.exec(decodeUtf8(change.context));
   return match ? BigInt(must(match[1])) : undefined;
 }

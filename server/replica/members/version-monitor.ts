@@ -1,11 +1,6 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { COMPATIBILITIES, type Compatibility } from "../../base/compatibility.ts";
-import {
-  formatStoredVersion,
-  isOlderVersion,
-  parseStoredVersion,
-  type MinorVersion,
-} from "../../base/minor-version.ts";
+import { formatStoredVersion, isOlderVersion, type MinorVersion, parsePeerVersion, parseStoredVersion } from "../../base/minor-version.ts";
 import { newerOf } from "../../cluster/entry-version.ts";
 import { UNDECIDED_CLUSTER_VERSION } from "../../cluster/storage-version.ts";
 import { LEADER_WORK_CONTEXT, type RequestContext } from "../proposals.ts";
@@ -140,7 +135,7 @@ export class VersionMonitor {
     const versions = [formatStoredVersion(this.offeredMode().release)];
     for (const response of await this.#options.peerVersions.fetch()) {
       if (!response) return [];
-      versions.push(`${response.etcdserver.split(".").slice(0, 2).join(".")}.0`);
+      versions.push(formatStoredVersion(parsePeerVersion(response.etcdserver)));
     }
     return versions.toSorted(compareVersions);
   }
@@ -148,7 +143,6 @@ export class VersionMonitor {
 
 /** Compares two versions by major and minor. Returns a negative number, zero or a positive number. */
 function compareVersions(a: string, b: string): number {
-  const [aMajor = 0, aMinor = 0] = a.split(".").map(Number);
-  const [bMajor = 0, bMinor = 0] = b.split(".").map(Number);
-  return aMajor - bMajor || aMinor - bMinor;
+  const [first, second] = [parsePeerVersion(a), parsePeerVersion(b)];
+  return first.major - second.major || first.minor - second.minor;
 }

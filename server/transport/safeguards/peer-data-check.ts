@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type Index, type NodeId } from "../../base/ids.ts";
+import { hexId, type Index, type NodeId, parseHexId } from "../../base/ids.ts";
 import type { DataMismatch } from "../../ports/peer-handlers.ts";
-import { getHeader, parseHexId } from "../network-identity.ts";
+import { getHeader } from "../network-identity.ts";
 import { PeerProcessCheck, type PeerProcessCheckOptions } from "./peer-process-check.ts";
 
 /**

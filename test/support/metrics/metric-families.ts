@@ -1,4 +1,4 @@
-import { parseSampleLine } from "../../../operator/types/metrics-text.ts";
+import { parseSampleLine, sampleLabels } from "../../../operator/types/metrics-text.ts";
 
 /** One sample line of the Prometheus text format. */
 export interface MetricSample {
@@ -49,14 +49,5 @@ function parseSample(line: string): MetricSample {
   // Unlike the product's parsers, this one accepts nothing but a timestamp after the value.
   if (!sample || !/^ \S+(?: -?\d+)?$/.test(line.slice(sample.series.length)))
     throw new Error(`no line of Prometheus' text: ${line}`);
-  const { name, labels = "", value } = sample;
-  const pairs = Array.from(labels.matchAll(/([a-zA-Z_]\w*)="((?:[^"\\]|\\.)*)"/g), ([, key = "", text = ""]) => [
-    key,
-    text,
-  ]);
-  return {
-    name,
-    labels: Object.fromEntries(pairs) as Record<string, string>,
-    value,
-  };
+  return { name: sample.name, labels: sampleLabels(sample), value: sample.value };
 }
