@@ -28,7 +28,10 @@ interface Frame {
   readonly end: number;
 }
 
-/** Reassembles WebSocket messages from the bytes that a client sends. */
+/**
+ * Reassembles WebSocket messages from the bytes that a client sends. The package `ws` cannot replace this: it keeps each
+ * fragment's whole input chunk, and does not report what it holds, so a client could evade its memory account.
+ */
 export class FrameReader {
   readonly #maxMessageBytes: number;
   /** Unparsed input. The chunks are concatenated once the first frame is complete. */

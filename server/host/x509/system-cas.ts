@@ -31,7 +31,8 @@ export function trustSystemCAs(): void {
 
 /**
  * Reads the CA certificates of the system's trust store, in PEM. SSL_CERT_FILE and SSL_CERT_DIR override its location,
- * as in Go (crypto/x509, loadSystemRoots).
+ * as in Go (crypto/x509, loadSystemRoots). Node's `getCACertificates("system")` finds nothing if SSL_CERT_DIR lists
+ * several folders, and stops reading a bundle at an invalid certificate.
  */
 export function readSystemCAs(environment: Readonly<Record<string, string | undefined>>): readonly string[] {
   const { SSL_CERT_FILE: file, SSL_CERT_DIR: folders } = environment;
