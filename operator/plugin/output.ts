@@ -1,7 +1,6 @@
 import { stripVTControlCharacters } from "node:util";
 import { Option } from "commander";
 import { stringify } from "yaml";
-import { asBuffer } from "../../server/base/bytes.ts";
 import type { KubeObject } from "../kube/kube-object.ts";
 
 export type OutputFormat = "json" | "yaml";
@@ -54,7 +53,7 @@ const hexEscape = (text: string, encoding: BufferEncoding): string =>
  * reach the terminal.
  */
 export function printable(bytes: Uint8Array): string {
-  const buffer = asBuffer(bytes);
+  const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const text = buffer.toString();
   return text.includes("\uFFFD")
     ? buffer.toString("latin1").replaceAll(/[^ -~]/g, (byte) => hexEscape(byte, "latin1"))
