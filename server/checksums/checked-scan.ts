@@ -159,7 +159,8 @@ class GroupReader {
     const keyCrc = keyChecksum(key);
     this.#count++;
     this.#sum = (this.#sum + fingerprint(key, stored, keyCrc)) | 0;
-    if (this.#wrongKey || !(this.#isWithinRange || this.#isInRange(key))) return;
+    if (this.#wrongKey) return;
+    if (!(this.#isWithinRange || this.#isInRange(key))) return this.#checkPrefix(row, keyCrc);
     const value = verifiedValue(key, stored, keyCrc);
     if (value) this.#held.push([key, value]);
     else this.#wrongKey = key;
@@ -188,6 +189,12 @@ class GroupReader {
     this.#end = bytesOf(groupEnd(list, this.position));
     this.#isWithinRange = this.#isInRange(bytesOf(group.from)) && compareBytes(this.#end, this.#range.to) <= 0;
     this.#count = this.#sum = 0;
+  }
+
+  /** A fingerprint leaves out the prefix, so only the checksum shows a row that a changed prefix has moved out of the range. */
+  #checkPrefix([key, stored]: StoreRow, keyCrc: number): void {
+    if (key[0] !== this.#range.from[0] && !verifiedValue(key, stored, keyCrc))
+      this.#fail({ file: this.#view.folder, reason: WRONG_GROUP });
   }
 
   #isInRange(key: Uint8Array): boolean {

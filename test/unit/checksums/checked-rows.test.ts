@@ -104,6 +104,20 @@ test(`no damage to the stored rows gives a wrong result, whatever is written aft
   expect(noticed.size).toBe(5);
 });
 
+test.each([
+  ["meta", 0x20],
+  ["private", 0x01],
+])("a row of %s whose prefix has changed within its group does not look absent", async (bucket, flippedBit) => {
+  const stored = new MemoryStore();
+  const store = await openChecked(stored);
+  const key = bucketKey(bucket, Uint8Array.of(7));
+  await store.write([{ key, value: bytesOf("value") }], SYNC);
+  const [row] = await stored.getMany([key]);
+  await stored.write([{ key }, { key: key.with(0, key[0] ^ flippedBit), value: row }], SYNC);
+  await expect(store.getMany([key])).rejects.toThrow(DamageError);
+  await expect(rowsOf(store, bucketRange(bucket))).rejects.toThrow(DamageError);
+});
+
 describe("a scan", () => {
   test("returns no record of a group that lacks one, and continues behind it after a rewind", async () => {
     const { stored, store, findings } = await filled(15);
