@@ -77,6 +77,11 @@ function attachedKeys({ machine }: TestMachine, id: bigint): readonly string[] {
   return machine.lessor.attachedKeys(id).toSorted();
 }
 
+/** Leaves out each change's handle into the member's own index, which a local compaction may have emptied. */
+function replicatedChanges({ changes }) {
+  return changes?.map((change) => ({ ...change, handle: undefined }));
+}
+
 test("members that apply the same entries have the same state despite local flushes, restarts and compactions", () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(request, localEvent, fc.boolean()), { maxLength: 50 }), (steps) => {
@@ -87,10 +92,10 @@ test("members that apply the same entries have the same state despite local flus
       for (const [init, event, isClientWaiting] of steps) {
         const leaderOutcome = leader.apply(init, isClientWaiting);
         const followerOutcome = follower.apply(init, !isClientWaiting);
-        expect([followerOutcome.fault, followerOutcome.revision, followerOutcome.changes]).toEqual([
+        expect([followerOutcome.fault, followerOutcome.revision, replicatedChanges(followerOutcome)]).toEqual([
           leaderOutcome.fault,
           leaderOutcome.revision,
-          leaderOutcome.changes,
+          replicatedChanges(leaderOutcome),
         ]);
         follower = applyLocalEvent(follower, event);
       }
