@@ -199,13 +199,13 @@ describe("a configuration", () => {
   });
 });
 
-describe("an ignored flag", () => {
-  const warningsBySource = (value: string) => [
-    loadWarnings(`--name a --data-dir d --max-wals=${value}`),
-    loadWarnings("--name a --data-dir d", { env: { ETCD_MAX_WALS: value } }),
-    loadWarnings("--config-file /etcd.yml", { files: { "/etcd.yml": `name: a\ndata-dir: d\nmax-wals: ${value}\n` } }),
-  ];
+const warningsBySource = (value: string) => [
+  loadWarnings(`--name a --data-dir d --max-wals=${value}`),
+  loadWarnings("--name a --data-dir d", { env: { ETCD_MAX_WALS: value } }),
+  loadWarnings("--config-file /etcd.yml", { files: { "/etcd.yml": `name: a\ndata-dir: d\nmax-wals: ${value}\n` } }),
+];
 
+describe("an ignored flag", () => {
   test("logs one warning when a flag, the environment or a file changes it", () => {
     const oneWarning = [expect.stringContaining("--max-wals is accepted and has no effect")];
     expect(warningsBySource("2")).toEqual([oneWarning, oneWarning, oneWarning]);

@@ -180,7 +180,8 @@ test("a standby compares an accepted leader's log again in a new term, and refus
   expect(deliver).not.toHaveBeenCalled();
 });
 
+const refuses = (isStandby, history) => standbyOf([], { isStandby }).guard.refusesSnapshot(history);
+
 test("a standby refuses a snapshot without a history, which any other member accepts", () => {
-  const refuses = (isStandby, terms) => standbyOf([], { isStandby }).guard.refusesSnapshot(terms);
   expect([refuses(true, LOGS.same), refuses(true, undefined), refuses(false, undefined)]).toEqual([false, true, false]);
 });

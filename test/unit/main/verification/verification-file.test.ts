@@ -11,12 +11,12 @@ test("a save that still waits in the thread pool does not replace the record of 
   mkdirSync(folder.member);
   const file = new VerificationFile(folder, "store");
   const atExit = { damage: [{ file: "1.val", reason: "flipped" }], hasFailedAtStart: true };
-  vi.spyOn(nodeDisk, "rename").mockImplementationOnce((from, to) => {
+  const renamed = vi.spyOn(nodeDisk, "rename").mockImplementationOnce((from, to) => {
     file.writeBeforeExit(atExit);
     return rename(from, to);
   });
   await file.write({ damage: [] });
-  expect(nodeDisk.rename).toHaveBeenCalledOnce();
+  expect(renamed).toHaveBeenCalledOnce();
   vi.restoreAllMocks();
   expect(await file.read()).toEqual(atExit);
 });
