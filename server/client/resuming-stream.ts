@@ -1,5 +1,4 @@
 import { Backoff } from "./backoff.ts";
-import { isAborted } from "./is-aborted.ts";
 import { isTransientFailure } from "./transient-failure.ts";
 import type { Timing } from "./timing.ts";
 
@@ -34,4 +33,12 @@ export async function* resumingStream<T>(
     }
     await timing.sleep(backoff.next(), signal);
   }
+}
+
+/**
+ * Checks whether a signal is aborted. It is a function because TypeScript would narrow `signal.aborted` after one check
+ * and assume that it never changes.
+ */
+function isAborted(signal: AbortSignal | undefined): boolean {
+  return signal?.aborted === true;
 }

@@ -1,12 +1,16 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { Registry } from "prom-client";
+import { type Registry, Registry } from "prom-client";
 import type { Metrics } from "../ports/metrics.ts";
-import { collectFileDescriptors } from "./file-descriptors.ts";
 import { collectGoMetrics } from "./go-metrics.ts";
 import { collectProcessMetrics } from "./process-metrics.ts";
 import { histogramSamples, registerCallbackMetric, toSamples } from "./callback-metric.ts";
 import { ScrapeCounts } from "./scrape-counts.ts";
 import { sharedWork } from "./shared-work.ts";
+
+const FILE_DESCRIPTOR_METRICS = [
+  ["os_fd_used", "The number of used file descriptors.", "process_open_fds"],
+  ["os_fd_limit", "The file descriptor limit.", "process_max_fds"],
+] as const;
 
 /** How long rendering may run before it yields to the event loop. */
 const SLICE_MS = 2;
@@ -58,4 +62,20 @@ function createMetricsPort(registry: Registry): Metrics {
       registerCallbackMetric(registry, { name, help, type: "histogram", read: () => histogramSamples(name, read()) });
     },
   };
+}
+
+/**
+ * Exports the number of open file descriptors and their limit under etcd's metric names. The values come from the
+ * standard Prometheus process metrics.
+ */
+function collectFileDescriptors(registry: Registry): void {
+  for (const [name, help, source] of FILE_DESCRIPTOR_METRICS) {
+    registerCallbackMetric(registry, {
+      name,
+      help,
+      type: "gauge",
+      read: async () =>
+        (await registry.getSingleMetric(source)?.get())?.values.map(({ value }) => ({ labels: {}, value })) ?? [],
+    });
+  }
 }
