@@ -2,7 +2,6 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { BuildableCommit } from "../../integration/promises/built-release.ts";
-import { RELEASES } from "../../integration/promises/releases.ts";
 
 /** The length of the releases' names, so that a commit shares its build with the release that it is. */
 const NAME_LENGTH = 8;
@@ -21,15 +20,7 @@ type Git = (...args: readonly string[]) => string | undefined;
 export function earlierCommit(name: string, git: Git = runGit): BuildableCommit | undefined {
   if (SERVER_NAME.test(name) || (name.includes("/") && existsSync(name))) return undefined;
   const commit = git("rev-parse", "--verify", "--quiet", "--end-of-options", `${name}^{commit}`);
-  if (commit !== undefined) {
-    return (
-      RELEASES.find((release) => release.commit === commit) ?? {
-        name: commit.slice(0, NAME_LENGTH),
-        commit,
-        install: "ci",
-      }
-    );
-  }
+  if (commit !== undefined) return { name: commit.slice(0, NAME_LENGTH), commit };
   if (!COMMIT_SYNTAX.test(name)) return undefined;
   const isShallow = git("rev-parse", "--is-shallow-repository") === "true";
   const advice = isShallow ? 'it is shallow, so run "git fetch --unshallow"' : 'check the name, or run "git fetch"';

@@ -4,10 +4,15 @@ import { join } from "node:path";
 import { cacheFolder } from "../../../tools/cache-folder.ts";
 import { withFileLock } from "../../../tools/kubernetes/file-lock.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { Release } from "./releases.ts";
+
+export const BUILD_TIMEOUT_MS = 30 * 60_000;
 
 /** A release, or another commit that is built in the same way. */
-export type BuildableCommit = Pick<Release, "name" | "commit" | "install">;
+export interface BuildableCommit {
+  /** The abbreviated hash. */
+  readonly name: string;
+  readonly commit: string;
+}
 
 /** Returns the folder of the release's sources, dependencies and `dist`, which `ensureReleaseBuilt` fills. */
 export function releaseFolder({ name }: BuildableCommit): string {
@@ -19,7 +24,7 @@ export function ensureReleaseBuilt(release: BuildableCommit): Promise<void> {
   return withFileLock(`release-${release.name}`, async () => build(release, releaseFolder(release)));
 }
 
-function build({ name, commit, install }: BuildableCommit, folder: string): void {
+function build({ name, commit }: BuildableCommit, folder: string): void {
   const builtMarker = join(folder, ".built");
   if (existsSync(builtMarker)) return;
   if (spawnSync("git", ["cat-file", "-e", commit], { cwd: repositoryRoot }).status !== 0) {
@@ -33,7 +38,7 @@ function build({ name, commit, install }: BuildableCommit, folder: string): void
   execFileSync("tar", ["-xf", archive], { cwd: folder });
   rmSync(archive);
   const npm = (...args: readonly string[]): void => void execFileSync("npm", args, { cwd: folder, stdio: "inherit" });
-  npm(install, "--no-audit", "--no-fund", "--loglevel=error");
+  npm("ci", "--no-audit", "--no-fund", "--loglevel=error");
   npm("run", "build", "--", "--no-check");
   writeFileSync(builtMarker, "");
 }

@@ -1,13 +1,13 @@
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { loadConfig } from "../../../server/config/load-config.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
-import { breakingChanges, isDeliberateChange, listInterfaces } from "./interfaces.ts";
-import { formatInterfaces, parseInterfaces, promisedInterfaces } from "./promised-interfaces.ts";
+import { breakingChanges, isDeliberateChange, listInterfaces, PROMISED_INTERFACES_PATH } from "./interfaces.ts";
 
 /**
  * The interfaces of the current build. This quick test compares them with the committed list, whereas
- * `test/package/releases.test.ts` builds the releases.
+ * `test/package/releases.test.ts` builds the last release.
  */
 const current = forAll(() => listInterfaces(repositoryRoot));
 
@@ -16,7 +16,9 @@ function isUndefinedFlag(...args: readonly string[]): boolean {
   return loaded.kind === "refused" && loaded.message.includes("not defined");
 }
 
-describe.each([...promisedInterfaces()])("interfaces of release %s", (_, released) => {
+describe("interfaces of the last release", () => {
+  const released = readFileSync(PROMISED_INTERFACES_PATH, "utf8").trimEnd().split("\n");
+
   test("every command, flag, route, metric, chart value, CRD field and client export still exists", () => {
     expect(breakingChanges(released, current())).toEqual([]);
   });
@@ -42,21 +44,3 @@ test("a removal and a newly required field are breaking changes, but an addition
   ];
   expect(breakingChanges(released, currentLines)).toEqual(["flag etcd --old", "crd v1/A.spec requires b"]);
 });
-
-test("the list has each interface once, with the releases that added and removed it", () => {
-  const interfaces = new Map([
-    ["a", ["gone", "kept", "returns"]],
-    ["b", ["added", "kept"]],
-    ["c", ["added", "kept", "returns"]],
-  ]);
-  const text = "+b added\n+a-b gone\n+a kept\n+a-b+c returns\n";
-  expect(formatInterfaces(interfaces)).toBe(text);
-  expect(parseInterfaces(text, ["a", "b", "c"])).toEqual(interfaces);
-});
-
-test.each(["+b flag etcd --name", "flag etcd --name"])(
-  "the line %j is refused, because no release would check it",
-  (row) => {
-    expect(() => parseInterfaces(row, ["a"])).toThrow(row);
-  },
-);

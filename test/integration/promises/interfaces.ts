@@ -1,19 +1,19 @@
+import { join } from "node:path";
 import { commandInterfaces } from "./command-interfaces.ts";
 import { fileInterfaces } from "./file-interfaces.ts";
 import { servedInterfaces } from "./served-interfaces.ts";
 
+/** The interfaces of the last release, one in each line. */
+export const PROMISED_INTERFACES_PATH = join(import.meta.dirname, "interfaces.txt");
+
 /** Changes that were made on purpose. Each has an upgrade step in the changelog. */
 const DELIBERATE_CHANGES: readonly RegExp[] = [
-  /^chart values\.watchNamespaces defaults to \[\]$/,
-  /^chart values\.image\.repository defaults to /,
   /^crd v1alpha1\/Etcd(?:Cluster|Restore)\.[\w.]+\.valueFiles /,
   /^(?:flag|default) .* --value-files\b/,
   /^(?:flag|default) .* --connection-threads\b/,
   /^feature-gate ConsensusThread$/,
   // Only a member gets an answer other than 404.
   /^route (?:pod-)?peer \/kvorum\/records\/$/,
-  // --compatibility=3.6 brings these back.
-  /^(?:metric|label) member etcd_debugging_store_/,
 ];
 
 /** Lists every interface that users can rely on in a built tree, as sorted lines. */

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { ClusterMember } from "../../support/members/cluster.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
@@ -36,18 +36,26 @@ export async function startBuiltMember(
   return member;
 }
 
+/** Runs a program of a built tree, and returns its output. */
+export function runBuilt(root: string, program: string, ...args: readonly string[]): string {
+  return execFileSync(join(root, "dist/bin", program), args, { encoding: "utf8", stdio: "pipe" });
+}
+
 /** Returns the settings for pods that run the `kvorum member` of a built tree. */
-export function podCluster(root: string, { signer }: ManualOperator): PodCluster {
+export function podCluster(root: string, { signer }: ManualOperator, folder = tempFolder()): PodCluster {
   const command = [join(root, "dist/bin/kvorum")];
-  const lacksProbePorts = !readFileSync(join(root, "server/cli/member.ts"), "utf8").includes("--health-port");
-  return { clusterUid: CLUSTER_UID, publicKey: signer.publicKey, folder: tempFolder(), command, lacksProbePorts };
+  return { clusterUid: CLUSTER_UID, publicKey: signer.publicKey, folder, command };
 }
 
 /**
  * Starts `kvorum member` and sends it a permit, which is the operator's signed permission, to bootstrap a new cluster.
  */
-export async function bootstrapPod(root: string, operator = new ManualOperator(CLUSTER_UID, () => [])): Promise<Pod> {
-  const pod = await Pod.create(podCluster(root, operator), "x-0", "first");
+export async function bootstrapPod(
+  root: string,
+  operator = new ManualOperator(CLUSTER_UID, () => []),
+  folder?: string,
+): Promise<Pod> {
+  const pod = await Pod.create(podCluster(root, operator, folder), "x-0", "first");
   killAtEnd(pod.server);
   await pod.start();
   const { error } = await operator.offer(pod, operator.newPermit(pod));

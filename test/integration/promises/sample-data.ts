@@ -1,8 +1,10 @@
+import { toJson } from "@bufbuild/protobuf";
 import { Auth, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import type { EtcdClient } from "../../support/clients/etcd-client.ts";
 
 const TIMEOUT_MS = 60_000;
-export const EVERY_KEY = { key: Buffer.of(0), rangeEnd: Buffer.of(0) };
+/** The snapshot count is low enough that the Raft log is compacted while the sample data is written. */
+export const SAMPLE_FLAGS = ["--snapshot-count=40", "--snapshot-catchup-entries=10", "--bcrypt-cost=4"];
 
 /**
  * Writes keys with a history, a deletion, a compaction, a lease, a user and a role. `name` is the key prefix and the
@@ -25,19 +27,34 @@ export async function writeSample(client: EtcdClient, name: string): Promise<voi
 
 /**
  * Reads the client-visible data: the keys at the current and an earlier revision, their hash, leases, users and roles.
+ * The result is plain JSON, so that a sample can store it.
  */
-export async function readContents(client: EtcdClient): Promise<unknown> {
-  const { header, kvs } = await client.call(KV.method.range, EVERY_KEY, TIMEOUT_MS);
-  const revision = header?.revision ?? 0n;
-  const earlier = await client.call(KV.method.range, { ...EVERY_KEY, revision: revision - 10n }, TIMEOUT_MS);
-  const { hash, compactRevision } = await client.call(Maintenance.method.hashKV, { revision }, TIMEOUT_MS);
+export async function readContents(client: EtcdClient) {
+  const { revision, kvs } = await readKeys(client);
+  const { kvs: earlier } = await readKeys(client, revision - 10);
+  const hashed = await client.call(Maintenance.method.hashKV, { revision: BigInt(revision) }, TIMEOUT_MS);
   const { leases } = await client.call(Lease.method.leaseLeases, {}, TIMEOUT_MS);
   const users = [];
   for (const name of (await client.call(Auth.method.userList, {}, TIMEOUT_MS)).users) {
     const { roles } = await client.call(Auth.method.userGet, { name }, TIMEOUT_MS);
-    const { perm } = await client.call(Auth.method.roleGet, { role: name }, TIMEOUT_MS);
-    users.push({ name, roles, perm });
+    const role = await client.call(Auth.method.roleGet, { role: name }, TIMEOUT_MS);
+    users.push({ name, roles, perm: toJson(Auth.method.roleGet.output, role).perm });
   }
-  const leaseIds = new Set(leases.map(({ ID }) => ID));
-  return { revision, kvs, earlier: earlier.kvs, hash, compactRevision, leaseIds, users };
+  const leaseIds = leases.map(({ ID }) => String(ID)).toSorted();
+  return {
+    revision,
+    kvs,
+    earlier,
+    hash: hashed.hash,
+    compactRevision: Number(hashed.compactRevision),
+    leaseIds,
+    users,
+  };
+}
+
+/** Reads the current revision, and all keys as JSON. `at` selects an earlier revision for the keys. */
+export async function readKeys(client: EtcdClient, at = 0) {
+  const everyKey = { key: Buffer.of(0), rangeEnd: Buffer.of(0), revision: BigInt(at) };
+  const response = await client.call(KV.method.range, everyKey, TIMEOUT_MS);
+  return { revision: Number(response.header?.revision), kvs: toJson(KV.method.range.output, response).kvs };
 }

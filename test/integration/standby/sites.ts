@@ -16,12 +16,12 @@ export class Site {
   readonly operator: ManualOperator;
   readonly cluster: PodCluster;
 
-  /** `program` is a name that `kvorumCommand` accepts. */
-  constructor(clusterUid: string, flags: readonly string[] = [], program = "kvorum") {
+  /** `program` is a name that `kvorumCommand` accepts. `folder` holds the volumes. */
+  constructor(clusterUid: string, flags: readonly string[] = [], program = "kvorum", folder = tempFolder()) {
     this.operator = new ManualOperator(clusterUid, () => this.pods.filter(({ server }) => server.isRunning));
     const { publicKey } = this.operator.signer;
     const command = [...kvorumCommand(program)];
-    this.cluster = { clusterUid, publicKey, folder: tempFolder(), command, flags };
+    this.cluster = { clusterUid, publicKey, folder, command, flags };
   }
 
   /** Starts a pod on an empty volume. */

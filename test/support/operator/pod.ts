@@ -17,8 +17,6 @@ export interface PodCluster {
   readonly podFlags?: readonly string[];
   /** Additional etcd flags. */
   readonly flags?: readonly string[];
-  /** Whether the release lacks separate metrics and health ports. */
-  readonly lacksProbePorts?: boolean;
 }
 
 type PodPorts = Readonly<Record<"client" | "peer" | "health", number>>;
@@ -67,7 +65,8 @@ export class Pod {
         `--peer-host-suffix=${PEER_HOST_SUFFIX}`,
         `--data-dir=${join(volume, "data")}`,
         `--client-port=${String(ports.client)}`,
-        ...(cluster.lacksProbePorts === true ? [] : ["--metrics-port=0", `--health-port=${String(ports.health)}`]),
+        "--metrics-port=0",
+        `--health-port=${String(ports.health)}`,
         `--peer-port=${String(ports.peer)}`,
         "--listen-host=127.0.0.1",
         ...(cluster.podFlags ?? []),
@@ -94,10 +93,11 @@ export class Pod {
       readonly name?: string;
       readonly cluster?: PodCluster;
       readonly killAt?: MemberStep;
+      readonly peerPort?: number;
     } = {},
   ): Pod {
-    const { uid = this.uid, name = this.name, cluster = this.#cluster } = overrides;
-    return new Pod(cluster, name, uid, this.#ports, this.server.folder, overrides.killAt);
+    const { uid = this.uid, name = this.name, cluster = this.#cluster, peerPort = this.#ports.peer } = overrides;
+    return new Pod(cluster, name, uid, { ...this.#ports, peer: peerPort }, this.server.folder, overrides.killAt);
   }
 
   /** Starts the process and waits until it responds. */

@@ -7,7 +7,7 @@ import { earlierCommit } from "../../bench/shared/earlier-commit.ts";
 import { extraContenders } from "../../bench/shared/extra-contenders.ts";
 import type { TableLayout } from "../../bench/shared/table.ts";
 import { steadyLayout } from "../../bench/steady/layout.ts";
-import { RELEASES } from "../../integration/promises/releases.ts";
+import { LAST_RELEASE } from "../../integration/promises/releases.ts";
 
 const HASH = "1a2b3c4d".repeat(5);
 const STEADY = steadyLayout([]);
@@ -40,7 +40,7 @@ test("a commit's column is labelled by its hash, and starts its cached build wit
 });
 
 test("a released commit is built as that release", () => {
-  expect(earlierCommit("v0", () => RELEASES[0]?.commit)).toBe(RELEASES[0]);
+  expect(earlierCommit("v0", () => LAST_RELEASE.commit)).toEqual(LAST_RELEASE);
 });
 
 test.each(["../before/dist/bin/etcd", "my-etcd"])("%s is a program", (name) => {

@@ -17,7 +17,7 @@ export const PACKAGE_STEPS: readonly Step[] = [
   ),
   step(
     "promises",
-    "Earlier releases' interfaces exist, and their data opens",
+    "The last release's interfaces and upgrade work, and old data opens",
     ["Linux", "etcd", "Kubernetes", "git"],
     testFiles("test/integration/promises/", "test/package/release"),
   ),

@@ -1,8 +1,8 @@
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { Auth, KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startBuiltMember } from "./members.ts";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { expect } from "vitest";
+import { Auth, KV, Lease } from "../../../../server/proto/gen/rpc_pb.js";
+import { startBuiltMember } from "../members.ts";
+import type { SampleKind } from "../sample.ts";
 
 /** Uses every field of the first format of the policy file. */
 const POLICY = `
@@ -17,6 +17,22 @@ audit:
     - { operations: [Admin, Denied] }
 `;
 
+/** A policy file, and the refusals and audit lines that it causes. */
+export const policy: SampleKind = {
+  async write(root) {
+    writeFileSync("policy.yaml", POLICY);
+    return runUnderPolicy(root);
+  },
+  async check(root, expected) {
+    expect(expected.refusals).toHaveLength(3);
+    expect(new Set(expected.lines.map(({ result }) => result))).toEqual(
+      new Set(["OK", "Unchanged", "Denied", "Failed"]),
+    );
+    // A line may gain fields.
+    expect(await runUnderPolicy(root)).toMatchObject(expected);
+  },
+};
+
 const put = (name: string, bytes = 1) => ({
   key: Buffer.from(`/tenants/${name}`, "latin1"),
   value: Buffer.alloc(bytes),
@@ -24,14 +40,12 @@ const put = (name: string, bytes = 1) => ({
 const shape = (text?: string) => text?.replaceAll(/\d+/g, "0");
 
 /**
- * Makes the same calls on any build, under one policy file. Returns the errors and the audit lines. A line's time and
+ * Makes the same calls on any build, under policy.yaml. Returns the errors and the audit lines. A line's time and
  * address are replaced by their shape.
  */
-export async function runUnderPolicy(root: string) {
-  const folder = tempFolder();
-  const [policy, log] = [join(folder, "policy.yaml"), join(folder, "audit.log")];
-  writeFileSync(policy, POLICY);
-  const member = await startBuiltMember(root, folder, `--policy-file=${policy}`, `--audit-log-file=${log}`);
+async function runUnderPolicy(root: string) {
+  const log = "audit.log";
+  const member = await startBuiltMember(root, undefined, "--policy-file=policy.yaml", `--audit-log-file=${log}`);
   const [key, rangeEnd] = [Buffer.from("/tenants/a/"), Buffer.from("/tenants/a0")];
   const calls = [
     [Lease.method.leaseGrant, { ID: 7n, TTL: 100n }],
@@ -58,5 +72,6 @@ export async function runUnderPolicy(root: string) {
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line));
+  rmSync(log);
   return { refusals, lines: lines.map((line) => ({ ...line, time: shape(line.time), address: shape(line.address) })) };
 }

@@ -1,0 +1,38 @@
+import { archive, backup, restored } from "./kinds/backups.ts";
+import { converted, halfConvertedToEtcd, halfConvertedToKvorum } from "./kinds/conversions.ts";
+import { crashed, formerStandby, podVolume, savedIndex, separateWal, stopped } from "./kinds/data-dirs.ts";
+import { tableFinding, valueFinding } from "./kinds/findings.ts";
+import { claims, customResources } from "./kinds/kubernetes-objects.ts";
+import { policy } from "./kinds/policy.ts";
+import { promotion } from "./kinds/promotion.ts";
+import { retainedWal } from "./kinds/retained-wal.ts";
+import { sites } from "./kinds/sites.ts";
+import type { SampleKind } from "./sample.ts";
+
+/** The kinds of data that later builds must open, by the names that their stored samples have. */
+export const SAMPLE_KINDS: Readonly<Record<string, SampleKind>> = {
+  stopped: stopped(),
+  "stopped-without-value-files": stopped("--value-files=off"),
+  crashed,
+  "separate-wal": separateWal,
+  "former-standby": formerStandby,
+  "saved-index": savedIndex,
+  "pod-volume": podVolume,
+  backup: backup(),
+  "compressed-backup": backup("zstd"),
+  restored,
+  archive,
+  policy,
+  "value-finding": valueFinding,
+  "table-finding": tableFinding,
+  "stopped-sites": sites("stop"),
+  "crashed-sites": sites("kill"),
+  "retained-wal": retainedWal,
+  converted,
+  "half-converted-to-kvorum": halfConvertedToKvorum,
+  "uncommitted-conversion-to-etcd": halfConvertedToEtcd("before"),
+  "committed-conversion-to-etcd": halfConvertedToEtcd("after"),
+  promotion,
+  claims,
+  "custom-resources": customResources,
+};
