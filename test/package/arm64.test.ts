@@ -8,11 +8,12 @@ import { KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { layoutOf, CURRENT_LAYOUT } from "../integration/promises/data-layout.ts";
 import { readContents, writeSample } from "../integration/promises/sample-data.ts";
-import { atEnd, forAll } from "../support/harness/lifetime.ts";
+import { forAll } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
-import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../support/members/cluster.ts";
 import { emulatedArm64 } from "../support/members/emulated-arm64.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
+import { createCluster } from "../support/members/start-members.ts";
 
 /** These tests run an arm64 member under emulation, on an x64 machine. Run them with `npm run verify -- arm64`. */
 vi.setConfig({ hookTimeout: 900_000, testTimeout: 1_800_000 });
@@ -38,7 +39,7 @@ test("the emulated member is an arm64 program, and both native modules load in i
 });
 
 test("it follows, catches up and leads beside two x64 members, and each restores the other's snapshot", async () => {
-  const cluster = await createCluster(arm64().root, repositoryRoot, repositoryRoot);
+  const cluster = await mixedCluster(arm64().root, repositoryRoot, repositoryRoot);
   const [arm, x64] = [cluster.member(0), cluster.member(1)];
   await start(cluster.members);
   await makeLeader(cluster, x64);
@@ -69,16 +70,14 @@ async function run(program: string, ...args: readonly string[]): Promise<string>
 }
 
 /** Configures a cluster with one member from each package. */
-async function createCluster(...roots: readonly string[]): Promise<Cluster> {
+function mixedCluster(...roots: readonly string[]): Promise<Cluster> {
   const firstBinaries = roots.map((root) => serverBinary(join(root, "dist/bin/etcd")));
-  const cluster = await Cluster.create({
+  return createCluster({
     binary: serverBinary("kvorum"),
     firstBinaries,
     size: roots.length,
     flags: FLAGS,
   });
-  atEnd(() => cluster.destroy());
-  return cluster;
 }
 
 async function start(members: readonly ClusterMember[]): Promise<void> {
@@ -107,7 +106,7 @@ async function saveSnapshot({ client }: ClusterMember): Promise<string> {
 
 /** Restores a snapshot with a package's etcdutl, and reads it from a member of the same package. */
 async function restoredContents(snapshot: string, root: string): Promise<unknown> {
-  const member = (await createCluster(root)).member(0);
+  const member = (await mixedCluster(root)).member(0);
   await run(join(root, "dist/bin/etcdutl"), "snapshot", "restore", snapshot, `--data-dir=${member.dataDir}`);
   await start([member]);
   return readContents(member.client);

@@ -1,5 +1,3 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generateIdentity } from "age-encryption";
@@ -17,6 +15,7 @@ import { forAll } from "../support/harness/lifetime.ts";
 import { S3Gateway } from "../support/backup/s3-gateway.ts";
 import { snapshotMember } from "../support/backup/snapshot-member.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
+import { startProcess } from "../support/processes/start-process.ts";
 
 // These tests run each library that loads on demand from an installed package, where no checkout's node_modules can
 // supply what the bundler missed.
@@ -39,20 +38,6 @@ async function run(line: string, settings?: Record<string, string>): Promise<str
     throw new Error(`${error.message}${error.stdout}`);
   });
   return stdout;
-}
-
-/** Starts a command that runs until the end of the test. */
-function start(program: string, ...args: string[]) {
-  const child = spawn(program, args, { env: environment() });
-  const exited = once(child, "exit");
-  let log = "";
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (data) => (log += String(data)));
-  const stop = async () => {
-    child.kill();
-    await exited;
-  };
-  onTestFinished(stop);
-  return { log: () => log, stop };
 }
 
 /** Writes files into a new folder, and returns the folder. */
@@ -99,8 +84,9 @@ test("a member reads YAML, issues its certificates and exports traces", async ()
     enable-distributed-tracing: true
     distributed-tracing-address: ${await collector.listen()}
     distributed-tracing-sampling-rate: 1000000`;
-  const member = start("kvorum", "etcd", `--config-file=${folderWith({ "etcd.yaml": config })}/etcd.yaml`);
-  await expect.poll(member.log).toContain("ready to serve client requests");
+  const file = join(folderWith({ "etcd.yaml": config }), "etcd.yaml");
+  const member = startProcess(["kvorum", "etcd", `--config-file=${file}`], environment());
+  await member.logged("ready to serve client requests");
   expect(await run(`kvorum put --endpoints=${client} --insecure-skip-tls-verify a b`)).toBe("OK\n");
   await member.stop();
   expect(collector.spans.map(({ name }) => name)).toContain("etcdserverpb.KV/Put");
@@ -117,7 +103,7 @@ test("the operator issues certificates through a real API server, and the plugin
   ])
     expect(api.kubectl(args)).toMatchObject({ isDone: true });
   const flags = [`--kubeconfig=${api.kubeconfig}`, "--image=kvorum:test", "--metrics-addr=0", "--health-addr=0"];
-  start("kvorum-operator", "run", ...flags);
+  startProcess(["kvorum-operator", "run", ...flags], environment());
   await expect.poll(() => api.kubectl(["get", "secrets"]).text, { interval: 1000 }).toContain("example-connection");
 
   const settings = { KUBECONFIG: api.kubeconfig };

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { convertBack, etcdOf, KVORUM, stateOf, writeSample } from "../conformance/conversion/converted-member.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
-import { startServer } from "../support/members/etcd-binaries.ts";
 import { kvorumTool } from "../support/members/kvorum-tool.ts";
+import { startServer } from "../support/members/start-members.ts";
 
 test.each([
   ["`member` belongs to root", "chown -R 65532:65532 . && chown 0 member"],

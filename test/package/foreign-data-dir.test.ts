@@ -8,16 +8,13 @@ import { dataFolder } from "../../server/data-dir/data-folder.ts";
 import { newestStoreFolder } from "../../server/data-dir/store/store-folders.ts";
 import { nodeDisk } from "../../server/host/disk/node-disk.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
-import { atEnd } from "../support/harness/lifetime.ts";
-import { Cluster } from "../support/members/cluster.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
+import { startCluster } from "../support/members/start-members.ts";
 import { ageStore } from "../support/storage/aged-store.ts";
 
 // Only root can give files to another user.
 test("etcdutl as root leaves all files of a data directory to their owner", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1 });
   const member = cluster.member(0);
   const { dataDir, folder } = member;
   await member.client.put("key", "value");
@@ -34,9 +31,7 @@ test("etcdutl as root leaves all files of a data directory to their owner", asyn
 });
 
 test("etcdutl as root, killed while it rewrites a MANIFEST, leaves a folder that the owner can delete", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1 });
   const { dataDir } = cluster.member(0);
   await cluster.member(0).stop();
   const storeFolder = must(await newestStoreFolder(nodeDisk, dataFolder(dataDir, undefined)));

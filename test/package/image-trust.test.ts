@@ -15,8 +15,8 @@ import { buildDockerfile } from "../../tools/kubernetes/image.ts";
 import { BASE_IMAGE_PACKAGES, requirePackages } from "../../tools/kubernetes/packages.ts";
 import { atEnd, forAll } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
-import { Cluster } from "../support/members/cluster.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
+import { startCluster } from "../support/members/start-members.ts";
 import { TestCA } from "../support/tls/certificates.ts";
 
 /** These tests build images, so they need root. Run them with `npm run verify -- image-trust`. */
@@ -56,9 +56,7 @@ test("the image has the public CAs, in the file that its etcdctl reads", async (
   // No test has a certificate from a public CA, so this one adds its own CA to the bundle.
   const ca = await TestCA.make(folder, "added");
   const tls = { caFile: ca.caFile, ...(await ca.issue("server", ["127.0.0.1"])) };
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, tls });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls });
   const flags = [`--endpoints=${cluster.endpoints[0]}`, `--cert=${tls.certFile}`, `--key=${tls.keyFile}`];
   const put = () =>
     buildah("run", "--user=0", `--volume=${folder}:${folder}`, container, "--", "etcdctl", ...flags, "put", "a", "b");

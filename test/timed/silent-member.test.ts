@@ -3,8 +3,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../server/client/client.ts";
 import { KeySpace } from "../../server/client/key-space.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
-import { startEtcd } from "../support/members/etcd-binaries.ts";
 import { startProxy } from "../conformance/proxy/running-proxy.ts";
+import { startEtcd } from "../support/members/start-members.ts";
 
 /**
  * Starts a proxy that acts like a Service. After `losePower`, its open connections go silent, and so does the next new
@@ -39,11 +39,11 @@ function connectTo(address: string): Client {
 
 test("with their defaults, the client and the gRPC proxy resume watches and writes within 60 s after a member goes silent", async () => {
   const member = await startEtcd(tempFolder());
-  const port = Number(new URL(member.endpoint).port);
+  const port = Number(new URL(member.clientUrl).port);
   const services = [await startService(port), await startService(port), await startService(port)] as const;
   const proxy = await startProxy("kvorum", "grpc-proxy", [services[0].address]);
   const watchers = [proxy.client, connectTo(services[1].address)];
-  const [direct, writer] = [new KeySpace(connectTo(member.endpoint)), new KeySpace(connectTo(services[2].address))];
+  const [direct, writer] = [new KeySpace(connectTo(member.clientUrl)), new KeySpace(connectTo(services[2].address))];
   const abort = new AbortController();
   onTestFinished(() => abort.abort());
   const seen = watchers.map(() => [] as number[]);

@@ -1,12 +1,11 @@
-import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startProcess } from "../../support/processes/start-process.ts";
 
 interface ExampleObject {
   readonly kind: string;
@@ -57,17 +56,9 @@ function runContainer(
   { command: [name = "", ...args] }: Container,
   { endpoints, folders, flags }: LocalOverrides,
 ): void {
-  const [program, ...prefix] =
-    name === "etcd" ? serverBinary("source-3.7").command : ([kubernetesBinary(name.replace("/", ""))] as const);
-  const child = spawn(program, [...prefix, ...args.map((arg) => replaceMountPaths(arg, folders)), ...flags], {
-    env: { ...process.env, ETCD_ENDPOINTS: endpoints },
-    stdio: "ignore",
-  });
-  const exited = new Promise((resolve) => child.once("exit", resolve));
-  atEnd(async () => {
-    child.kill("SIGKILL");
-    await exited;
-  });
+  const program = name === "etcd" ? serverBinary("source-3.7").command : [kubernetesBinary(name.replace("/", ""))];
+  const command = [...program, ...args.map((arg) => replaceMountPaths(arg, folders)), ...flags];
+  startProcess(command, { ...process.env, ETCD_ENDPOINTS: endpoints });
 }
 
 /** Replaces all mount paths in a single pass, because a local folder may itself begin with another mount path. */

@@ -5,8 +5,9 @@ import { describe, expect, test } from "vitest";
 import { hashKvOfFile } from "../../../server/cli/etcdutl/hash-kv-of-file.ts";
 import { ArchivedCluster, keyLines } from "../../support/backup/archived-cluster.ts";
 import { HAS_LONG_CASES, TEST_SEED } from "../../support/harness/test-seed.ts";
-import { run, startEtcd } from "../../support/members/etcd-binaries.ts";
+import { run } from "../../support/members/etcd-binaries.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startEtcd } from "../../support/members/start-members.ts";
 import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 
 const STEP_COUNT = HAS_LONG_CASES ? 200 : 100;

@@ -5,8 +5,8 @@ import { Permission_Type as Type } from "../../../server/proto/gen/auth_pb.js";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
 import { comparableResponse } from "../../support/clients/comparable-responses.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 
 type Call = (client: Client, options: CallOptions) => Promise<unknown>;
 
@@ -235,8 +235,8 @@ interface Server {
 
 test("every call gets the same response as from etcd, for anonymous callers, root and users with and without permissions, and after each auth change", async () => {
   const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const servers = [etcd, kvorum].map(({ endpoint }): Server => ({
-    client: new Client({ endpoints: [endpoint] }),
+  const servers = [etcd, kvorum].map(({ clientUrl }): Server => ({
+    client: new Client({ endpoints: [clientUrl] }),
     tokens: new Map(),
   }));
   let callCount = 0;

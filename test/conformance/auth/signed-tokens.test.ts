@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { comparableResponse } from "../../support/clients/comparable-responses.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 
 const KEYS = {
   rsa: () => generateKeyPairSync("rsa", { modulusLength: 2048 }),
@@ -43,7 +43,7 @@ test.each([
 ] as const)("%s: Kvorum and etcd accept each other's tokens until the auth store changes", async (method, kind) => {
   const flag = authTokenFlag(method, kind);
   const servers = await Promise.all([startEtcd(tempFolder(), flag), startKvorum(tempFolder(), flag)]);
-  const clients = servers.map(({ endpoint }) => new Client({ endpoints: [endpoint] }));
+  const clients = servers.map(({ clientUrl }) => new Client({ endpoints: [clientUrl] }));
   const tokens: string[] = [];
   for (const client of clients) {
     await client.auth.userAdd({ name: "root", password: "rootpw" });

@@ -3,9 +3,11 @@ import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { comparableResponse } from "../../support/clients/comparable-responses.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { etcdBinary, run, startEtcd, startKvorum, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const [PEER_PORT = 0] = await freePorts(1);
@@ -15,7 +17,7 @@ const START_FLAGS = ["--listen-peer-urls", PEER_URL, ...RESTORE_FLAGS];
 const ROOT_LOGIN_FLAGS = ["--user", "root:rootpw"];
 
 /** Creates users, roles and permissions of every kind, and then enables auth. */
-function setUpAuth(etcd: RunningEtcd): void {
+function setUpAuth(etcd: ClusterMember): void {
   for (const command of [
     "user add root:rootpw",
     "user grant-role root root",
@@ -36,8 +38,8 @@ function setUpAuth(etcd: RunningEtcd): void {
 }
 
 /** Logs in as root and as alice, and returns the responses to calls that depend on the auth state. */
-async function observeAuthState({ endpoint }: RunningEtcd): Promise<unknown> {
-  const client = new Client({ endpoints: [endpoint] });
+async function observeAuthState({ clientUrl }: ClusterMember): Promise<unknown> {
+  const client = new Client({ endpoints: [clientUrl] });
   const login = async (name: string, password: string) => {
     const { token } = await client.auth.authenticate({ name, password });
     return { metadata: { token } };
@@ -75,7 +77,8 @@ test("users, roles and enabled auth survive a snapshot from etcd to Kvorum and b
   for (const signal of ["SIGTERM", "SIGKILL"] as const) {
     const kvorum = await startKvorum(kvorumDataDir, ...START_FLAGS);
     expect(await observeAuthState(kvorum)).toEqual(expected);
-    await kvorum.stop(signal);
+    kvorum.signal(signal);
+    await kvorum.ended();
   }
   const kvorum = await startKvorum(kvorumDataDir, ...START_FLAGS);
   kvorum.etcdctl(...ROOT_LOGIN_FLAGS, "snapshot", "save", kvorumSnapshot);

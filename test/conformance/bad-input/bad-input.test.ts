@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { runBadCalls, type BadCallResult } from "./run-bad-calls.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 
@@ -14,8 +14,8 @@ function readGolden(): readonly BadCallResult[] {
 }
 
 test("real etcd responds to bad calls as recorded", async () => {
-  const { endpoint } = await startEtcd(tempFolder());
-  const results = await runBadCalls(endpoint);
+  const { clientUrl } = await startEtcd(tempFolder());
+  const results = await runBadCalls(clientUrl);
   if (process.env["RECORD"] === "1") {
     writeFileSync(GOLDEN, `[\n${results.map((result) => JSON.stringify(result)).join(",\n")}\n]\n`);
   }
@@ -23,8 +23,8 @@ test("real etcd responds to bad calls as recorded", async () => {
 });
 
 test("Kvorum responds to every bad call with etcd's code and message", async () => {
-  const { endpoint } = await startKvorum(tempFolder());
-  const results = await runBadCalls(endpoint);
+  const { clientUrl } = await startKvorum(tempFolder());
+  const results = await runBadCalls(clientUrl);
   const expected = readGolden();
   console.log(`${String(BAD_CALLS.length)} bad calls`);
   expect(BAD_CALLS.length).toBeGreaterThanOrEqual(150);

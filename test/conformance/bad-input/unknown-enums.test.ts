@@ -7,8 +7,8 @@ import {
   type AlarmType,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../server/rpc/status.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { runBadCalls } from "./run-bad-calls.ts";
 import { badCall } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";
@@ -41,17 +41,17 @@ test("an unknown enum value in any request field gets the same response as from 
   ];
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
   expect(calls.length).toBeGreaterThan(50);
-  expect(await runBadCalls(kvorum.endpoint, calls)).toEqual(await runBadCalls(etcd.endpoint, calls));
-  expect(await fetchHealth(kvorum.endpoint)).toBe(await fetchHealth(etcd.endpoint));
+  expect(await runBadCalls(kvorum.clientUrl, calls)).toEqual(await runBadCalls(etcd.clientUrl, calls));
+  expect(await fetchHealth(kvorum.clientUrl)).toBe(await fetchHealth(etcd.clientUrl));
   const crashingCalls = unknownEnumCalls.filter(crashesEtcd);
   expect(crashingCalls).toHaveLength(3);
-  for (const { code } of await runBadCalls(kvorum.endpoint, crashingCalls)) expect(code).toBe(Code.INVALID_ARGUMENT);
-  const gatewayResponse = await fetch(`${kvorum.endpoint}/v3/maintenance/alarm`, {
+  for (const { code } of await runBadCalls(kvorum.clientUrl, crashingCalls)) expect(code).toBe(Code.INVALID_ARGUMENT);
+  const gatewayResponse = await fetch(`${kvorum.clientUrl}/v3/maintenance/alarm`, {
     method: "POST",
     body: '{"action":7}',
   });
   expect([gatewayResponse.status, await gatewayResponse.json()]).toMatchObject([400, { code: Code.INVALID_ARGUMENT }]);
-  const metrics = (await (await fetch(`${kvorum.endpoint}/metrics`)).text()).split("\n");
+  const metrics = (await (await fetch(`${kvorum.clientUrl}/metrics`)).text()).split("\n");
   expect(metrics).toContain("kvorum_bugs_total 0");
   expect(metrics.filter((line) => line.includes('alarm_type="99"'))).toHaveLength(1);
 });

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { Code } from "../../../server/rpc/status.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { runBadCalls } from "./run-bad-calls.ts";
 import { badCall } from "./bad-call.ts";
 import { callsWithWrongWireTypes, REPEATED_ONEOFS } from "./wire-types.ts";
@@ -13,9 +13,9 @@ test("as in etcd, a field with the wrong wire type is rejected in every request,
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
   const calls = [...callsWithWrongWireTypes(), readAllKeys];
   expect(calls.length).toBeGreaterThan(500);
-  const results = await runBadCalls(kvorum.endpoint, calls);
-  expect(results).toEqual(await runBadCalls(etcd.endpoint, calls));
+  const results = await runBadCalls(kvorum.clientUrl, calls);
+  expect(results).toEqual(await runBadCalls(etcd.clientUrl, calls));
   expect(results.filter(({ code }) => code === Code.INTERNAL)).toHaveLength(calls.length - 1);
   const oneofCalls = [...REPEATED_ONEOFS, readAllKeys];
-  expect(await runBadCalls(kvorum.endpoint, oneofCalls)).toEqual(await runBadCalls(etcd.endpoint, oneofCalls));
+  expect(await runBadCalls(kvorum.clientUrl, oneofCalls)).toEqual(await runBadCalls(etcd.clientUrl, oneofCalls));
 });

@@ -5,10 +5,10 @@ import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { secretData } from "../../../operator/certificates/secret-data.ts";
 import { KeySpace } from "../../../server/client/key-space.ts";
 import { readChartExample } from "../../../tools/demo/manifests.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/members/secured-member.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { InstalledPackage } from "./installed-package.ts";
 
@@ -18,13 +18,6 @@ beforeAll(() => {
   installed = InstalledPackage.make();
   return () => installed.remove();
 });
-
-async function startCluster(server: string): Promise<Cluster> {
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 3 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
-  return cluster;
-}
 
 /**
  * Extracts the TypeScript examples from a Markdown text. Examples marked `no-run` cannot run in the test environment,
@@ -65,7 +58,7 @@ const SERVERS = process.env["KVORUM_EXAMPLES"] === "all" ? ["source", "etcd"] : 
 const DEV_ENDPOINTS = ["127.0.0.1:2379", "127.0.0.1:2389", "127.0.0.1:2399"];
 
 test.each(SERVERS)("every example runs against %s", async (server) => {
-  const cluster = await startCluster(server);
+  const cluster = await startCluster({ binary: serverBinary(server), size: 3 });
   const endpoints = cluster.endpointsFlag.split(",");
   for (const [index, { isRun, text }] of EXAMPLES.entries()) {
     if (!isRun) continue;
@@ -91,7 +84,7 @@ test("the chart's example writes a key using a connection Secret", async () => {
 test.each(["source", "etcd"])(
   "a program's watch, lease and locks survive when the %s member that it is connected to is killed",
   async (server) => {
-    const cluster = await startCluster(server);
+    const cluster = await startCluster({ binary: serverBinary(server), size: 3 });
     copyFileSync(join(import.meta.dirname, "enduring-client.mjs"), join(installed.folder, "enduring-client.mjs"));
     const child = spawn(process.execPath, ["--no-warnings", join(installed.folder, "enduring-client.mjs")], {
       env: { ...process.env, ENDPOINTS: cluster.endpointsFlag },

@@ -1,13 +1,13 @@
-import { execFileSync, spawn, spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Cluster } from "../../support/members/cluster.ts";
 
 /** The endpoint that the suite connects to. It is not configurable. */
 const CLIENT_URL = "http://127.0.0.1:2379";
+const CLIENT_FLAGS = [`--listen-client-urls=${CLIENT_URL}`, `--advertise-client-urls=${CLIENT_URL}`];
 const SUITE_TIMEOUT_MS = 10 * 60_000;
 const RUST_FOLDER = join(import.meta.dirname, "rust");
 
@@ -18,17 +18,12 @@ const RUST_FOLDER = join(import.meta.dirname, "rust");
  */
 export async function runRustSuite(binary: ServerBinary, cache: string, verdicts: Verdicts): Promise<void> {
   if (await isServing()) throw new Error(`${CLIENT_URL} is in use, and the Rust crate's tests cannot use another port`);
-  const dataDir = mkdtempSync(join(tmpdir(), "kvorum-rust-suite-"));
-  const [program, ...args] = binary.command;
-  const member = spawn(program, [...args, "--data-dir", dataDir], { stdio: "ignore" });
-  const exited = new Promise((resolve) => member.once("exit", resolve));
+  const cluster = await Cluster.create({ binary, size: 1, flags: CLIENT_FLAGS });
   try {
-    await waitUntil("the member is healthy", async () => ((await isServing()) ? true : undefined));
+    await cluster.start();
     checkResults(runTests(cache), verdicts);
   } finally {
-    member.kill("SIGTERM");
-    await exited;
-    rmSync(dataDir, { recursive: true, force: true });
+    await cluster.destroy();
   }
 }
 

@@ -2,9 +2,10 @@ import { expect } from "vitest";
 import { etcd37, etcdWithV2 } from "../../../tools/programs/etcd-binaries.ts";
 import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { storedState, type StoredState } from "../../support/clients/stored-state.ts";
-import { etcdBinary, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary } from "../../support/members/etcd-binaries.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 
 /** The command of Kvorum without --compatibility. */
 export const KVORUM: readonly string[] = serverBinary("source-3.7").command;
@@ -15,7 +16,7 @@ export function etcdOf(release: "3.5" | "3.6" | "3.7"): string {
 }
 
 /** Writes a key with history, a key with a lease, a large value and a user, all named after `name`. */
-export function writeSample(member: RunningEtcd, name: string): void {
+export function writeSample(member: ClusterMember, name: string): void {
   const lease = member.etcdctl("lease", "grant", "3600").split(" ")[1] ?? "";
   member.etcdctl("put", name, "first");
   member.etcdctl("put", name, "x".repeat(6000));
@@ -24,8 +25,8 @@ export function writeSample(member: RunningEtcd, name: string): void {
 }
 
 /** Returns a member's state, with the hash of its history. */
-export async function stateOf({ endpoint }: RunningEtcd): Promise<StoredState & { readonly hash: number }> {
-  const client = new EtcdClient(endpoint);
+export async function stateOf({ clientUrl }: ClusterMember): Promise<StoredState & { readonly hash: number }> {
+  const client = new EtcdClient(clientUrl);
   try {
     return { ...(await storedState(client)), hash: (await client.hashKv(0n)).hash };
   } finally {
@@ -34,8 +35,8 @@ export async function stateOf({ endpoint }: RunningEtcd): Promise<StoredState & 
 }
 
 /** Returns the minor versions of a member and of its cluster, such as "3.7 3.6". */
-export async function versionsOf({ endpoint }: RunningEtcd): Promise<string> {
-  const versions = (await (await fetch(`${endpoint}/version`)).json()) as Record<string, string>;
+export async function versionsOf({ clientUrl }: ClusterMember): Promise<string> {
+  const versions = (await (await fetch(`${clientUrl}/version`)).json()) as Record<string, string>;
   return [versions["etcdserver"], versions["etcdcluster"]].map((version) => version?.slice(0, 3)).join(" ");
 }
 

@@ -12,9 +12,9 @@ import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { fillKeys } from "../../support/clients/fill-keys.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startEtcd, startServer } from "../../support/members/etcd-binaries.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { ANY_PORTS, folderContents } from "../../support/members/refused-start.ts";
+import { startEtcd, startServer } from "../../support/members/start-members.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { convertBack, etcdOf, KVORUM, stateOf, versionsOf, writeSample } from "./converted-member.ts";
@@ -106,11 +106,11 @@ test("the two flags also work beside a configuration file", () => {
 test("the check accepts the directory of a running etcd and prints the space, but a start leaves it alone", async () => {
   const dataDir = tempFolder();
   const etcd = await startEtcd(dataDir);
-  const client = new EtcdClient(etcd.endpoint);
+  const client = new EtcdClient(etcd.clientUrl);
   await fillKeys(client, 10_000).finally(() => client.close());
   const state = await stateOf(etcd);
   const names = readdirSync(dataDir, { recursive: true });
-  const { status, stdout } = runKvorum(dataDir, "--check-data-dir", `--listen-client-urls=${etcd.endpoint}`);
+  const { status, stdout } = runKvorum(dataDir, "--check-data-dir", `--listen-client-urls=${etcd.clientUrl}`);
   expect(stdout).toMatch(/data: etcd 3\.6, member .*space needed: 7\d MiB.*compatibility: 3\.6\naccepted\n$/s);
   expect(status).toBe(0);
   const start = runKvorum(dataDir);
@@ -205,7 +205,7 @@ test.each([
 ])("v2 data in the %s of etcd 3.5 is refused, unless a flag drops it", async (_, flag, reason) => {
   const dataDir = tempFolder();
   const etcd = await startServer([etcdOf("3.5")], dataDir, ["--enable-v2", flag]);
-  expect((await fetch(`${etcd.endpoint}/v2/keys/old?value=1`, { method: "PUT" })).status).toBe(201);
+  expect((await fetch(`${etcd.clientUrl}/v2/keys/old?value=1`, { method: "PUT" })).status).toBe(201);
   writeSample(etcd, "etcd");
   const state = await stateOf(etcd);
   await etcd.stop();

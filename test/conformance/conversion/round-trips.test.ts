@@ -5,12 +5,11 @@ import { expect, test } from "vitest";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
 import { etcdutl37 } from "../../../tools/programs/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { Cluster } from "../../support/members/cluster.ts";
-import { etcdBinary, run, startEtcd, startServer } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { ANY_PORTS } from "../../support/members/refused-start.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startEtcd, startServer, startCluster } from "../../support/members/start-members.ts";
 import { serviceManager } from "../../support/processes/service-manager.ts";
 import { convertBack, etcdOf, KVORUM, stateOf, versionsOf, writeSample } from "./converted-member.ts";
 
@@ -30,7 +29,8 @@ test.each([
   writeSample(etcd, "etcd");
   const before = await stateOf(etcd);
   etcd.etcdctl("put", "last", "of etcd");
-  await etcd.stop(signal);
+  etcd.signal(signal);
+  await etcd.ended();
 
   const kvorum = await startServer(KVORUM, dataDir, flags);
   const converted = await stateOf(kvorum);
@@ -43,7 +43,8 @@ test.each([
   expect(await versionsOf(kvorum)).toBe(`${release} ${release}`);
   writeSample(kvorum, "kvorum");
   const after = await stateOf(kvorum);
-  await kvorum.stop(signal);
+  kvorum.signal(signal);
+  await kvorum.ended();
   const refused = spawnSync(etcdOf(release), ["--data-dir", dataDir, ...walFlags, ...ANY_PORTS], {
     encoding: "utf8",
     timeout: 60_000,
@@ -113,13 +114,11 @@ test.each([
   ["etcd", "stop"],
   ["etcd-3.7", "kill"],
 ] as const)("%s starts on a member that applied joint changes before its %s", async (name, end) => {
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("source"),
     size: 1,
     flags: ["--backend-batch-interval=1h"],
   });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
   const first = cluster.member(0);
   let id = 0n;
   const second = await cluster.add(async (peerUrl) => {

@@ -4,8 +4,9 @@ import { expect, test } from "vitest";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes, EtcdClient } from "../../support/clients/etcd-client.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { etcdBinary, run, startEtcd, startServer } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { startEtcd, startServer } from "../../support/members/start-members.ts";
 import { convertBack, etcdOf, KVORUM, versionsOf, writeSample } from "./converted-member.ts";
 
 const KVORUM_36 = [...KVORUM, "--compatibility=3.6"];
@@ -21,7 +22,7 @@ function refusalOf(dataDir: string, ...flags: readonly string[]): string {
 test("the way back is refused for an etcd that would not start or accept writes, and its advice works", async () => {
   const dataDir = tempFolder();
   const kvorum = await startServer(KVORUM_36, dataDir);
-  const client = new EtcdClient(kvorum.endpoint);
+  const client = new EtcdClient(kvorum.clientUrl);
   for (let i = 0; i < 60; i++)
     await client.call(KV.method.put, {
       key: bytes(i % 4 === 0 ? "replaced" : `k${i}`),
@@ -66,7 +67,7 @@ test("etcd's etcdutl restores after a kill and `rm -rf member`, and Kvorum's kee
     const kvorum = await startServer(KVORUM, dataDir);
     await expect.poll(() => versionsOf(kvorum)).toBe("3.6 3.6");
     kvorum.etcdctl("snapshot", "save", file);
-    await kvorum.stop("SIGKILL");
+    await kvorum.kill();
     if (restore !== restores.at(-1)) rmSync(join(dataDir, "member"), { recursive: true });
     restore();
   }

@@ -1,15 +1,13 @@
-import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/members/cluster.ts";
-import { run, etcdBinary, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { expect, test } from "vitest";
+import { run, etcdBinary } from "../../support/members/etcd-binaries.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startKvorum, createCluster, startCluster } from "../../support/members/start-members.ts";
 
 test("--force-new-cluster turns one of three members into a single-member cluster that keeps all data, also after a restart", async () => {
   // Without this flag, a new cluster rejects member additions for its first few seconds.
   const flags = ["--strict-reconfig-check=false"];
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3, flags });
   const etcdctl = (...args: string[]): string =>
     run(etcdBinary("etcdctl"), ["--endpoints", cluster.endpointsFlag, ...args]);
   for (let i = 0; i < 20; i++) etcdctl("put", `key${String(i)}`, `value${String(i)}`);
@@ -32,8 +30,7 @@ test("--force-new-cluster turns one of three members into a single-member cluste
 });
 
 test("a leftover --force-new-cluster flag does not remove members that joined later, even if they are all down", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
-  onTestFinished(() => cluster.destroy());
+  const cluster = await createCluster({ binary: serverBinary("source"), size: 1 });
   const forcedMember = cluster.member(0);
   const restartWithForceFlag = async (): Promise<void> => {
     for (const member of cluster.members) await member.kill();

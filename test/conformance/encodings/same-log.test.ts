@@ -13,10 +13,10 @@ import { readWal } from "../../../server/wal/wal-contents.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { encodeFreely, LIBERTIES, type Liberty } from "../../support/clients/free-encoding.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
 import { TEST_SEED } from "../../support/harness/test-seed.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { PUT_KEYS, sampleTxn, writesOfEachType, type TxnShape, type Write } from "./sample-writes.ts";
 
 const STYLES: readonly (readonly Liberty[])[] = [[], ...LIBERTIES.map((liberty) => [liberty]), LIBERTIES];
@@ -40,14 +40,12 @@ const SKIPPED_FIELDS = new Set([header, clusterVersionSet, clusterMemberAttrSet]
 type EncodedWrite = Write & { readonly wire: Buffer };
 
 test(`Kvorum logs the same bytes as etcd 3.6 and 3.7 for every encoding of a write (seed ${String(TEST_SEED)})`, async () => {
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("etcd-3.7"),
     firstBinaries: [serverBinary("source"), serverBinary("etcd")],
     size: 3,
     flags: ["--max-txn-ops=2000", "--election-timeout=5000"],
   });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
   const random = seededRandom(TEST_SEED);
   const labels: string[] = [];
   for (const [round, style] of STYLES.entries()) {

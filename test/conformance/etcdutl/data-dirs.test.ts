@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /** Each server with its own etcdutl. */
@@ -36,15 +36,15 @@ test("defrag shrinks a stopped member's database without changing its hash, as i
   for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
-    await fillAndCompact(member.endpoint);
-    const before = await readHashAndSize(member.endpoint);
+    await fillAndCompact(member.clientUrl);
+    const before = await readHashAndSize(member.clientUrl);
     expect(before.dbSize).toBeGreaterThan(5_000_000);
     await member.stop();
     const outcome = tool("defrag", "--data-dir", dataDir);
     expect(outcome).toMatchObject({ status: 0, stdout: "" });
     expect(outcome.messages).toEqual(["defragmenting", "finished defragmenting directory"]);
     const restarted = await start(dataDir);
-    const after = await readHashAndSize(restarted.endpoint);
+    const after = await readHashAndSize(restarted.clientUrl);
     expect(after.hash).toEqual(before.hash);
     expect(after.dbSize).toBeLessThan(200_000);
     await restarted.stop();
@@ -123,17 +123,17 @@ test("a member that starts with storage version 3.5 upgrades it to 3.6 and keeps
     const dataDir = tempFolder();
     const member = await start(dataDir);
     member.etcdctl("put", "a", "1");
-    const before = await readHashAndSize(member.endpoint);
-    await waitForStorageVersion(member.endpoint, "3.6.0");
+    const before = await readHashAndSize(member.clientUrl);
+    await waitForStorageVersion(member.clientUrl, "3.6.0");
     await member.stop();
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.5").status).toBe(0);
     const restarted = await start(dataDir);
-    await waitForStorageVersion(restarted.endpoint, "3.6.0");
-    expect(await snapshotVersions(restarted.endpoint)).toEqual(["3.6.0"]);
-    expect(((await (await fetch(`${restarted.endpoint}/version`)).json()) as { storage: string }).storage).toBe(
+    await waitForStorageVersion(restarted.clientUrl, "3.6.0");
+    expect(await snapshotVersions(restarted.clientUrl)).toEqual(["3.6.0"]);
+    expect(((await (await fetch(`${restarted.clientUrl}/version`)).json()) as { storage: string }).storage).toBe(
       "3.6.0",
     );
-    expect((await readHashAndSize(restarted.endpoint)).hash).toEqual(before.hash);
+    expect((await readHashAndSize(restarted.clientUrl)).hash).toEqual(before.hash);
     expect(restarted.etcdctl("get", "a", "--print-value-only").trim()).toBe("1");
     await restarted.stop();
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.6").messages).toEqual([
@@ -145,13 +145,13 @@ test("a member that starts with storage version 3.5 upgrades it to 3.6 and keeps
 test("during a downgrade to 3.5, the storage version is 3.5 and snapshots carry no version, as in etcd", async () => {
   for (const start of [startKvorum, startEtcd]) {
     const member = await start(tempFolder());
-    await waitForStorageVersion(member.endpoint, "3.6.0");
+    await waitForStorageVersion(member.clientUrl, "3.6.0");
     member.etcdctl("downgrade", "enable", "3.5");
-    await waitForStorageVersion(member.endpoint, "3.5.0");
-    expect(await snapshotVersions(member.endpoint)).toEqual([""]);
+    await waitForStorageVersion(member.clientUrl, "3.5.0");
+    expect(await snapshotVersions(member.clientUrl)).toEqual([""]);
     member.etcdctl("downgrade", "cancel");
-    await waitForStorageVersion(member.endpoint, "3.6.0");
-    expect(await snapshotVersions(member.endpoint)).toEqual(["3.6.0"]);
+    await waitForStorageVersion(member.clientUrl, "3.6.0");
+    expect(await snapshotVersions(member.clientUrl)).toEqual(["3.6.0"]);
     await member.stop();
   }
 });
@@ -160,7 +160,7 @@ test("Kvorum and etcd refuse to start if the storage version is that of a newer 
   for (const [start, tool] of IMPLEMENTATIONS) {
     const dataDir = tempFolder();
     const member = await start(dataDir);
-    await waitForStorageVersion(member.endpoint, "3.6.0");
+    await waitForStorageVersion(member.clientUrl, "3.6.0");
     await member.stop();
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.7", "--force").status).toBe(0);
     await expect(start(dataDir)).rejects.toThrow("exited before it became healthy");

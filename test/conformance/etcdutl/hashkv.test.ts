@@ -2,16 +2,17 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /**
  * Writes a history of puts and deletes, compacts its first half, and returns the last revision. No key has a lease,
  * because etcd's own hashkv panics on such keys ("no lessor to attach lease").
  */
-async function writeHistory({ endpoint }: Awaited<ReturnType<typeof startEtcd>>, seed: number): Promise<bigint> {
-  const client = new Client({ endpoints: [endpoint] });
+async function writeHistory({ clientUrl }: ClusterMember, seed: number): Promise<bigint> {
+  const client = new Client({ endpoints: [clientUrl] });
   const random = seededRandom(seed);
   let lastRevision = 0n;
   for (let i = 0; i < 400; i++) {
@@ -37,7 +38,7 @@ test.each(SERVERS)(
   async (_name, start) => {
     const server = await start(tempFolder());
     const lastRevision = await writeHistory(server, 11);
-    const client = new Client({ endpoints: [server.endpoint] });
+    const client = new Client({ endpoints: [server.clientUrl] });
     const file = join(tempFolder(), "saved.db");
     server.etcdctl("snapshot", "save", file);
     for (const revision of [0n, lastRevision, lastRevision - 3n, lastRevision - 20n]) {
@@ -62,7 +63,7 @@ test.each(SERVERS)(
 
 test("includes keys with leases in the hash", async () => {
   const server = await startEtcd(tempFolder());
-  const client = new Client({ endpoints: [server.endpoint] });
+  const client = new Client({ endpoints: [server.clientUrl] });
   const { ID: lease } = await client.lease.leaseGrant({ TTL: 600n });
   for (let i = 0; i < 10; i++)
     await client.kv.put({ key: Buffer.from(`k${String(i)}`), lease: i % 2 === 0 ? lease : 0n });
@@ -88,7 +89,7 @@ test("the hash of a stopped member's data directory matches the member's HashKV 
     hashRevision: number;
   };
   const restarted = await startKvorum(dataDir);
-  const client = new Client({ endpoints: [restarted.endpoint] });
+  const client = new Client({ endpoints: [restarted.clientUrl] });
   const { hash } = await client.maintenance.hashKV({ revision: BigInt(stopped.hashRevision) });
   expect(hash).toBe(stopped.hash);
   client.close();

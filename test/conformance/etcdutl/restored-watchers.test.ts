@@ -1,9 +1,10 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { etcdBinary, run, startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const [PEER_PORT = 0] = await freePorts(1);
@@ -62,7 +63,7 @@ test("after a restore with a bumped revision, reads and watches at old revisions
   const etcdDataDir = join(tempFolder(), "theirs");
   run(etcdBinary("etcdutl"), ["snapshot", "restore", file, "--data-dir", etcdDataDir, ...RESTORE_FLAGS, ...BUMP_FLAGS]);
   const etcd = await startEtcd(etcdDataDir, ...START_FLAGS);
-  const expected = await observeRestoredCluster(etcd.endpoint);
+  const expected = await observeRestoredCluster(etcd.clientUrl);
   await etcd.stop();
 
   const kvorumDataDir = join(tempFolder(), "ours");
@@ -71,7 +72,7 @@ test("after a restore with a bumped revision, reads and watches at old revisions
       .status,
   ).toBe(0);
   const kvorum = await startKvorum(kvorumDataDir, ...START_FLAGS);
-  const actual = await observeRestoredCluster(kvorum.endpoint);
+  const actual = await observeRestoredCluster(kvorum.clientUrl);
   expect(actual.canceledWatches).toHaveLength(4);
   expect(actual).toEqual(expected);
 });

@@ -1,8 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { runGatewayCalls, type GatewayResult } from "./run-gateway-calls.ts";
 
 /** Recorded from real etcd. Run with RECORD=1 to regenerate it. */
@@ -13,15 +14,15 @@ function readGolden(): readonly GatewayResult[] {
 }
 
 test("real etcd responds to the gateway calls as recorded", async () => {
-  const { endpoint } = await startEtcd(tempFolder());
-  const results = await runGatewayCalls(endpoint);
+  const { clientUrl } = await startEtcd(tempFolder());
+  const results = await runGatewayCalls(clientUrl);
   if (process.env["RECORD"] === "1") writeFileSync(GOLDEN, `${JSON.stringify(results, undefined, 2)}\n`);
   expect(results).toEqual(readGolden());
 });
 
 test("the gateway responds to every call as etcd does", async () => {
-  const { endpoint } = await startKvorum(tempFolder());
-  const results = await runGatewayCalls(endpoint);
+  const { clientUrl } = await startKvorum(tempFolder());
+  const results = await runGatewayCalls(clientUrl);
   const expected = readGolden();
   expect(results).toHaveLength(expected.length);
   expect(results.filter((result, index) => JSON.stringify(result) !== JSON.stringify(expected[index]))).toEqual(
@@ -29,12 +30,12 @@ test("the gateway responds to every call as etcd does", async () => {
   );
 });
 
-test.each<[string, (folder: string) => Promise<{ readonly endpoint: string }>]>([
+test.each<[string, (folder: string) => Promise<ClusterMember>]>([
   ["etcd", startEtcd],
   ["Kvorum", startKvorum],
 ])("the gateway of %s streams a watch over a WebSocket", async (_, start) => {
-  const { endpoint } = await start(tempFolder());
-  const socket = new WebSocket(`${endpoint.replace("http", "ws")}/v3/watch`, ["Bearer", "none"]);
+  const { clientUrl } = await start(tempFolder());
+  const socket = new WebSocket(`${clientUrl.replace("http", "ws")}/v3/watch`, ["Bearer", "none"]);
   const messages: unknown[] = [];
   const waiters: ((message: unknown) => void)[] = [];
   socket.addEventListener("message", ({ data }) => {
@@ -56,7 +57,7 @@ test.each<[string, (folder: string) => Promise<{ readonly endpoint: string }>]>(
   expect(socket.protocol).toBe("Bearer");
   socket.send(JSON.stringify({ create_request: { key: "Zm9v" } }));
   expect(await nextMessage()).toEqual({ result: { created: true } });
-  await fetch(`${endpoint}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: "Zm9v", value: "YmFy" }) });
+  await fetch(`${clientUrl}/v3/kv/put`, { method: "POST", body: JSON.stringify({ key: "Zm9v", value: "YmFy" }) });
   const kv = { key: "Zm9v", value: "YmFy", create_revision: "2", mod_revision: "2", version: "1" };
   expect(await nextMessage()).toEqual({ result: { events: [{ kv }] } });
   socket.send(JSON.stringify({ cancel_request: { watch_id: 0 } }));

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { RAW_HTTP_REQUESTS, statusAndLocation } from "./raw-http-requests.ts";
 
 async function collectStatuses(endpoint: string): Promise<Readonly<Record<string, string>>> {
@@ -12,5 +12,5 @@ async function collectStatuses(endpoint: string): Promise<Readonly<Record<string
 
 test("unusual HTTP requests get the same status and redirect location as from etcd", async () => {
   const [etcd, kvorum] = [await startEtcd(tempFolder()), await startKvorum(tempFolder())];
-  expect(await collectStatuses(kvorum.endpoint)).toEqual(await collectStatuses(etcd.endpoint));
+  expect(await collectStatuses(kvorum.clientUrl)).toEqual(await collectStatuses(etcd.clientUrl));
 });

@@ -5,7 +5,8 @@ import { expect, test } from "vitest";
 import { backupUpload } from "../../../operator/backup/backup-upload-command.ts";
 import { withExternal } from "../../../operator/resources/jobs/external-access.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { etcdBinary, startEtcd, startServer } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary } from "../../support/members/etcd-binaries.ts";
+import { startEtcd, createServer } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
@@ -28,7 +29,7 @@ test("a backup of an external etcd authenticates, reports a rejected login, and 
     };
     const flags = {
       ...destination,
-      endpoints: [etcd.endpoint],
+      endpoints: [etcd.clientUrl],
       clusterId: "",
       peerPort: 0,
       external: true,
@@ -52,10 +53,10 @@ test("a backup of an external etcd authenticates, reports a rejected login, and 
 test("a backup of an etcd with --auto-tls succeeds only with that etcd's certificate and a matching server name, or with verification disabled", async () => {
   const [folder, store] = [tempFolder(), tempFolder()];
   const [port] = await freePorts(1);
-  // The script adds a TLS listener to the plaintext client URL, which is argument $4. The generated certificate lists
-  // only the address on which etcd listens.
-  const etcd = `exec "$0" "$@" --auto-tls "--listen-client-urls=$4,https://127.0.0.1:${port}"`;
-  await startServer(["sh", "-c", etcd, etcdBinary("etcd")], join(folder, "data"));
+  const etcd = await createServer([etcdBinary("etcd")], join(folder, "data"));
+  // The generated certificate lists only the address on which etcd listens.
+  etcd.start("--auto-tls", `--listen-client-urls=${etcd.clientUrl},https://127.0.0.1:${port}`);
+  await etcd.ready();
   copyFileSync(join(folder, "data/fixtures/client/cert.pem"), join(folder, "ca.crt"));
   const upload = (backup, external, ...flags) => {
     const { args } = withExternal({ args: [], volumes: [], volumeMounts: [] }, { passwordKey: "p", ...external });

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { expectRefusedBesideStandby } from "../../support/members/refused-beside-standby.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 // Without this flag, a new cluster rejects member additions for its first few seconds.
 const flags = ["--strict-reconfig-check=false"];
@@ -14,9 +14,7 @@ test.each([
 ])(
   "an etcd member joins %s, and keeps the data after all Kvorum members are removed",
   async (_, { hasGrown, isLearner }) => {
-    const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
-    onTestFinished(() => cluster.destroy());
-    await cluster.start();
+    const cluster = await startCluster({ binary: serverBinary("source"), size: 1, flags });
     await cluster.member(0).client.put("before", "");
     const driver = new MembershipDriver(cluster);
     if (hasGrown) await driver.promote(await driver.addLearner());

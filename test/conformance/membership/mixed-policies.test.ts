@@ -1,19 +1,18 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/members/cluster.ts";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
 import { metricByLabel, PolicyVolume } from "../../support/kubernetes/policy-volume.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { TEST_SEED } from "../../support/harness/test-seed.ts";
 
 test("members with different policies and an etcd member keep equal hashes", async () => {
   const binary = serverBinary("source");
-  const cluster = await Cluster.create({ binary, size: 2, flags: ["--strict-reconfig-check=false"] });
-  onTestFinished(() => cluster.destroy());
+  const cluster = await createCluster({ binary, size: 2, flags: ["--strict-reconfig-check=false"] });
   const policies = [{ limits: [{ eachUnder: "/", keys: 3 }] }, { limits: [{ prefix: "/a/", bytes: 200 }] }];
   for (const [index, policy] of policies.entries())
     cluster.member(index).start(`--policy-file=${new PolicyVolume(tempFolder(), policy).path}`);

@@ -1,9 +1,9 @@
-import { describe, expect, test, onTestFinished } from "vitest";
+import { describe, expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { metricFamilies, type MetricFamily } from "../../support/metrics/metric-families.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { ONLY_AFTER_FAILURES, isListed, ETCD_ONLY, KVORUM_ONLY } from "./deliberate-differences.ts";
 
@@ -11,9 +11,7 @@ type Families = ReadonlyMap<string, MetricFamily>;
 
 /** Runs a small mixed workload on three members and returns the metric families of the first. */
 async function collectFamilies(server: string, detail: "basic" | "extensive"): Promise<Families> {
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 3, flags: ["--metrics", detail] });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary(server), size: 3, flags: ["--metrics", detail] });
   const { clientUrl } = cluster.member(0);
   const client = new Client({ endpoints: [clientUrl] });
   await runWorkload(client);

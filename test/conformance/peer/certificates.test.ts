@@ -12,7 +12,8 @@ import {
   type CertificateWithKey,
 } from "../../support/tls/certificate-cases.ts";
 import { TestCA, type CertificateFiles } from "../../support/tls/certificates.ts";
-import { etcdBinary, startEtcd } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary } from "../../support/members/etcd-binaries.ts";
+import { startEtcd } from "../../support/members/start-members.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { listenTls } from "../../support/tls/tls-port.ts";

@@ -1,16 +1,14 @@
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
 import { Auth } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 test("a Kvorum member stays consistent with an etcd 3.6 member that has written non-UTF-8 user names to the Raft log", async () => {
   const flags = ["--strict-reconfig-check=false", "--bcrypt-cost=4"];
-  const cluster = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("etcd"), size: 1, flags });
   const etcd = cluster.member(0);
   const driver = new MembershipDriver(cluster);
   const kvorum = await driver.add({ isLearner: true, binary: serverBinary("source-3.7") });

@@ -20,7 +20,6 @@ import { entryOfConfChange, leaveJointChange } from "../../../server/raft/conf-c
 import { PeerClient, type PeerTls } from "../../../server/transport/peer-client.ts";
 import { peerCalls } from "../../../server/transport/peer-calls.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
-import { startEtcd } from "../../support/members/etcd-binaries.ts";
 import {
   message,
   N1,
@@ -30,6 +29,7 @@ import {
   type TestMemberOptions,
 } from "../../support/network/peer-member.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd } from "../../support/members/start-members.ts";
 
 /** A timeout that is long enough for any call, even on a slow machine. */
 const CALL_TIMEOUT_MS = 30_000;
@@ -49,7 +49,7 @@ test("real etcd accepts Kvorum's peer calls, and Kvorum parses its responses", a
   const expectedVersions = { etcdserver: ETCD.slice(1), etcdcluster: "3.6.0", storage: "3.6.0" };
   await expect.poll(() => createPeerCalls().version(urls, CALL_TIMEOUT_MS)).toEqual(expectedVersions);
   const { clusterId, members } = await createPeerCalls().members(urls, CALL_TIMEOUT_MS);
-  expect(members).toEqual([{ id, name: "default", peerUrls: urls, clientUrls: [etcd.endpoint], isLearner: false }]);
+  expect(members).toEqual([{ id, name: "default", peerUrls: urls, clientUrls: [etcd.clientUrl], isLearner: false }]);
   expect(await createPeerCalls().downgradeEnabled(urls, CALL_TIMEOUT_MS)).toBe(false);
   await expect(createPeerCalls().promote(urls, 5n, CALL_TIMEOUT_MS)).rejects.toMatchObject({
     fault: "member-not-found",

@@ -1,15 +1,15 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { checkSourceTls } from "../../../operator/controllers/cluster/takeover/check-source-tls.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import { peerChecker } from "../../../server/main/pod/peer-checks.ts";
-import { startEtcd } from "../../support/members/etcd-binaries.ts";
 import { etcdCluster } from "../../support/operator/operator-objects.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { createSourceCA, issueFrom, tlsSecretData } from "../../support/tls/source-certificates.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { startEtcd } from "../../support/members/start-members.ts";
 
 const PEER_URL = "https://etcd-0.etcd:2380";
 const HOSTS = ["etcd-0.etcd", "127.0.0.1"];
@@ -37,7 +37,6 @@ async function startSource({ flags = [], subject = "CN=etcd", trusted = ca, sign
     "--election-timeout=100",
     ...flags,
   );
-  onTestFinished(() => etcd.stop("SIGKILL"));
   return etcd;
 }
 

@@ -3,11 +3,10 @@ import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { atEnd } from "../../support/harness/lifetime.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startEtcd, startCluster } from "../../support/members/start-members.ts";
 import { GatewayProcess } from "../../support/network/gateway-process.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
-import { startEtcd } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startProxy } from "./running-proxy.ts";
@@ -17,7 +16,7 @@ const ss = (...args: string[]): string => execFileSync("ss", args, { encoding: "
 test.each(["etcd", "kvorum"] as const)("the gateway of %s skips a member that is down", async (implementation) => {
   const [stoppedMember, member] = [await startEtcd(tempFolder()), await startEtcd(tempFolder())];
   await stoppedMember.stop();
-  const gateway = await startProxy(implementation, "gateway", [stoppedMember.endpoint, member.endpoint]);
+  const gateway = await startProxy(implementation, "gateway", [stoppedMember.clientUrl, member.clientUrl]);
   await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
   expect(member.etcdctl("get", "k")).toBe("k\nv\n");
   // The log arrives through a pipe and the responses over a socket, so a log line may arrive after the response.
@@ -30,20 +29,20 @@ test.each(["etcd", "kvorum"] as const)("the gateway of %s skips a member that is
   await expect
     .poll(loggedMessages)
     .toEqual(expect.arrayContaining(["Running: ", "ready to proxy client requests", "deactivated endpoint"]));
-  expect(gateway.log()).toContain(stoppedMember.endpoint.replace("http://", ""));
+  expect(gateway.log()).toContain(stoppedMember.clientUrl.replace("http://", ""));
 });
 
 test.each(["etcd", "kvorum"] as const)(
   "the gateway of %s has the kernel's longest accept queue, and keeps both sides of a connection alive after 15 s",
   async (implementation) => {
     const member = await startEtcd(tempFolder());
-    const gateway = await startProxy(implementation, "gateway", [member.endpoint]);
+    const gateway = await startProxy(implementation, "gateway", [member.clientUrl]);
     await gateway.client.kv.put({ key: bytes("k"), value: bytes("v") });
     const [, , backlog] = ss("-Hltn", "src", gateway.address).split(/\s+/);
     expect(backlog).toBe(readFileSync("/proc/sys/net/core/somaxconn", "utf8").trim());
     for (const filter of [
       ["src", gateway.address],
-      ["dst", new URL(member.endpoint).host],
+      ["dst", new URL(member.clientUrl).host],
     ])
       await expect.poll(() => ss("-Htno", "state", "established", ...filter)).toMatch(/keepalive,1[0-5]sec/);
   },
@@ -55,9 +54,7 @@ test("the probes leave no line in the log of a member, with or without TLS, or i
   const members = [];
   for (const name of ["etcd", "etcd-3.7", "source-3.7"])
     for (const security of [{}, { tls }]) {
-      const cluster = await Cluster.create({ binary: serverBinary(name), size: 1, ...security });
-      atEnd(() => cluster.destroy());
-      await cluster.start();
+      const cluster = await startCluster({ binary: serverBinary(name), size: 1, ...security });
       members.push(cluster.member(0));
     }
   const endpoints = members.map(({ clientUrl }) => clientUrl);

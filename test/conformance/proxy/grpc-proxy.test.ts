@@ -7,10 +7,11 @@ import {
   TxnRequestSchema,
   WatchCreateRequest_FilterType as FilterType,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { startEtcd, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { startEtcd } from "../../support/members/start-members.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { comparable, comparableResult } from "./comparable.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
@@ -21,7 +22,7 @@ const GROUP_FLAGS = ["--resolver-prefix=group", "--resolver-ttl=5"];
 
 interface ProxyFixture {
   readonly proxyImplementation: Implementation;
-  readonly member: RunningEtcd;
+  readonly member: ClusterMember;
   /** A client that connects directly to the member. */
   readonly direct: Client;
   readonly proxy: RunningProxy;
@@ -233,7 +234,7 @@ const scenarios: Record<string, Scenario> = {
     flags: ["--advertise-client-url="],
     async run({ client, member, proxy }, record) {
       const { members } = await client.cluster.memberList({});
-      record(members.map(({ clientURLs, name }) => [clientURLs[0] === member.endpoint, name]));
+      record(members.map(({ clientURLs, name }) => [clientURLs[0] === member.clientUrl, name]));
       record(await proxy.fetchPage("/proxy/health"));
     },
   },
@@ -337,10 +338,10 @@ const scenarios: Record<string, Scenario> = {
 
 function startGrpcProxy(
   implementation: Implementation,
-  member: RunningEtcd,
+  member: ClusterMember,
   flags: readonly string[],
 ): Promise<RunningProxy> {
-  return startProxy(implementation, "grpc-proxy", [member.endpoint.replace("http://", "")], ...flags);
+  return startProxy(implementation, "grpc-proxy", [member.clientUrl.replace("http://", "")], ...flags);
 }
 
 /** Returns the client URL that the member advertises. */
@@ -352,7 +353,7 @@ async function memberClientUrl(_proxy: RunningProxy, direct: Client): Promise<st
 async function runScenario(implementation: Implementation, scenario: Scenario): Promise<readonly unknown[]> {
   const member = await startEtcd(tempFolder());
   const proxy = await startGrpcProxy(implementation, member, scenario.flags ?? []);
-  const direct = new Client({ endpoints: [member.endpoint] });
+  const direct = new Client({ endpoints: [member.clientUrl] });
   const lines: unknown[] = [];
   try {
     await scenario.run({ proxyImplementation: implementation, member, direct, proxy, client: proxy.client }, (line) =>

@@ -1,11 +1,12 @@
 import { expect } from "vitest";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd, startKvorum, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { bytes, text } from "../../support/storage/test-machine.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 
 /** The implementations of the member and of the two proxies in front of it. */
@@ -16,7 +17,7 @@ export type Implementations = readonly [server: Implementation, first: Implement
  * from its cache, while it holds a leased key of the same name under that prefix.
  */
 export interface MemberFixture {
-  readonly member: RunningEtcd;
+  readonly member: ClusterMember;
   readonly direct: Client;
   readonly prefix: string;
 }
@@ -30,7 +31,7 @@ export interface LeasingFixture extends MemberFixture {
 /** Starts a member and connects a client directly to it. */
 export async function startMemberFixture(server: Implementation): Promise<MemberFixture> {
   const member = await (server === "etcd" ? startEtcd(tempFolder()) : startKvorum(tempFolder()));
-  const direct = new Client({ endpoints: [member.endpoint] });
+  const direct = new Client({ endpoints: [member.clientUrl] });
   atEnd(() => direct.close());
   return { member, direct, prefix: "leasing/" };
 }
@@ -41,7 +42,7 @@ export function startLeasingProxy(
   implementation: Implementation,
   ...flags: string[]
 ) {
-  const endpoint = member.endpoint.replace("http://", "");
+  const endpoint = member.clientUrl.replace("http://", "");
   return startProxy(implementation, "grpc-proxy", [endpoint], `--experimental-leasing-prefix=${prefix}`, ...flags);
 }
 
@@ -87,7 +88,7 @@ export async function waitUntilOwned(
 
 /** Returns the number of Range and Txn calls that the member has started so far. */
 export async function countMemberRequests({ member }: MemberFixture): Promise<number> {
-  const metrics = await (await fetch(`${member.endpoint}/metrics`)).text();
+  const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
   const started = sampleLines(metrics).filter(
     ({ name, labels = "" }) => name === "grpc_server_started_total" && /grpc_method="(?:Range|Txn)"/.test(labels),
   );

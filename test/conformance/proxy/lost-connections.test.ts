@@ -1,21 +1,21 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { TcpProxy, type ProxiedConnection } from "../../support/network/tcp-proxy.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd } from "../../support/members/start-members.ts";
 import { startProxy } from "./running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
 
 test("the proxy's watches, lease renewals and calls survive lost connections to the cluster, and no event is lost or duplicated", async () => {
   const member = await startEtcd(tempFolder());
   const connections = new Set<ProxiedConnection>();
-  const tcpProxy = await TcpProxy.start(Number(new URL(member.endpoint).port), (connection) =>
+  const tcpProxy = await TcpProxy.start(Number(new URL(member.clientUrl).port), (connection) =>
     connections.add(connection),
   );
   onTestFinished(() => tcpProxy.stop());
   const { client } = await startProxy("kvorum", "grpc-proxy", [`127.0.0.1:${String(tcpProxy.port)}`]);
-  const direct = new Client({ endpoints: [member.endpoint] });
+  const direct = new Client({ endpoints: [member.clientUrl] });
   onTestFinished(() => direct.close());
   await client.lease.leaseGrant({ ID: 7n, TTL: 60n });
   const renewals = client.lease.leaseKeepAlive();

@@ -1,11 +1,11 @@
-import { spawn, spawnSync } from "node:child_process";
-import { join } from "node:path";
+import { spawnSync } from "node:child_process";
 import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { Client } from "../../../server/client/client.ts";
 import { etcdBinary } from "../../support/members/etcd-binaries.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { startProcess } from "../../support/processes/start-process.ts";
 
 /** The implementation of a proxy or a member. */
 export type Implementation = "etcd" | "kvorum";
@@ -29,9 +29,7 @@ export interface RunningProxy {
  */
 export function proxyCommand(implementation: Implementation): readonly [string, ...string[]] {
   if (implementation === "etcd") return [etcdBinary("etcd")];
-  const built = process.env["KVORUM_PROXY_BIN"];
-  if (built !== undefined) return [built];
-  return [process.execPath, "--no-warnings", join(import.meta.dirname, "../../../server/cli/etcd-main.ts")];
+  return serverBinary(process.env["KVORUM_PROXY_BIN"] ?? "source-3.7").command;
 }
 
 /**
@@ -46,7 +44,6 @@ export async function startProxy(
 ): Promise<RunningProxy> {
   const [port = 0] = await freePorts(1);
   const address = `127.0.0.1:${String(port)}`;
-  const [program, ...args] = proxyCommand(implementation);
   const needsAdvertiseUrl = name === "grpc-proxy" && !flags.some((flag) => flag.startsWith("--advertise-client-url"));
   const advertiseFlags = needsAdvertiseUrl ? [`--advertise-client-url=${address}`] : [];
   const proxyArgs = [
@@ -57,16 +54,8 @@ export async function startProxy(
     ...advertiseFlags,
     ...flags,
   ];
-  const child = spawn(program, [...args, ...proxyArgs], { stdio: ["ignore", "pipe", "pipe"] });
-  let log = "";
-  for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (log += String(chunk)));
-  const kill = (): void => void child.kill("SIGKILL");
-  atEnd(kill);
-  const readyMessage = name === "gateway" ? "ready to proxy client requests" : "started gRPC proxy";
-  await waitUntil(`${implementation} logs "${readyMessage}"`, () => {
-    if (child.exitCode !== null) throw new Error(`the proxy exited: ${log}`);
-    return log.includes(readyMessage) ? true : undefined;
-  });
+  const proxy = startProcess([...proxyCommand(implementation), ...proxyArgs]);
+  await proxy.logged(name === "gateway" ? "ready to proxy client requests" : "started gRPC proxy");
   const client = new Client({ endpoints: [address] });
   atEnd(() => client.close());
   const fetchPage = async (path: string): Promise<string> => {
@@ -77,7 +66,7 @@ export async function startProxy(
     const text = await fetchPage("/proxy/metrics");
     return seriesValue(text, metricName) ?? Number.NaN;
   };
-  return { address, client, log: () => log, fetchPage, readMetric, kill };
+  return { address, client, log: () => proxy.log, fetchPage, readMetric, kill: () => proxy.signal("SIGKILL") };
 }
 
 /** Runs a command that exits by itself, and returns its exit status and output. */

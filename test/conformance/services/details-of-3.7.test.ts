@@ -4,11 +4,12 @@ import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { run } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { metricFamilies } from "../../support/metrics/metric-families.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 const GRPC_HEADERS = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 
@@ -49,9 +50,7 @@ async function cancelKeepAlive({ clientUrl }: ClusterMember, headers: object): P
 test.each(["etcd-3.7", "source-3.7"])(
   "%s has the metrics, log fields and snapshot version of etcd 3.7",
   async (server) => {
-    const cluster = await Cluster.create({ binary: serverBinary(server), size: 1 });
-    onTestFinished(() => cluster.destroy());
-    await cluster.start();
+    const cluster = await startCluster({ binary: serverBinary(server), size: 1 });
     const member = cluster.member(0);
     const { client } = member;
     const handledCounts = (method: string, groupLabel: string): Promise<object> =>
@@ -87,9 +86,7 @@ test.each(["etcd-3.7", "source-3.7"])(
   "%s records request and watch send durations as etcd 3.7 does",
   async (server) => {
     const flags = ["--watch-progress-notify-interval=200ms"];
-    const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
-    onTestFinished(() => cluster.destroy());
-    await cluster.start();
+    const cluster = await startCluster({ binary: serverBinary(server), size: 1, flags });
     const member = cluster.member(0);
     const { client } = member;
     const key = bytes("a");

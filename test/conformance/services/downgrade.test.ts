@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { RpcError } from "../../../server/rpc/status.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 
 const [VALIDATE, ENABLE, CANCEL] = [0, 1, 2];
 
@@ -65,6 +65,8 @@ async function runDowngradeScenario(endpoint: string): Promise<readonly unknown[
 
 test("validates, enables and cancels a downgrade as etcd does", async () => {
   const servers = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const [etcdResults, kvorumResults] = await Promise.all(servers.map(({ endpoint }) => runDowngradeScenario(endpoint)));
+  const [etcdResults, kvorumResults] = await Promise.all(
+    servers.map(({ clientUrl }) => runDowngradeScenario(clientUrl)),
+  );
   expect(kvorumResults).toEqual(etcdResults);
 });

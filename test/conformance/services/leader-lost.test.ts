@@ -2,9 +2,9 @@ import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 const REQUIRE_LEADER = { metadata: { hasleader: "true" } };
 
@@ -13,9 +13,7 @@ const REQUIRE_LEADER = { metadata: { hasleader: "true" } };
  */
 async function collectStreamErrors(server: "source" | "etcd"): Promise<Readonly<Record<string, unknown>>> {
   // Use etcd's default timeouts. With shorter ones, a busy machine loses the leader before the test kills the members.
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 3 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary(server), size: 3 });
   const client = new Client({ endpoints: [cluster.member(0).clientUrl] });
   onTestFinished(() => client.close());
   const { ID } = await client.lease.leaseGrant({ TTL: 60n });
@@ -55,9 +53,7 @@ test("streams that require a leader fail when the leader is lost, as in etcd", a
 });
 
 test("when the leader is lost, a RangeStream that requires a leader delivers the chunks already sent and then fails", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 2 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source-3.7"), size: 2 });
   const { client, clientUrl } = cluster.member(0);
   // Write more data than the flow control windows and the client's queue can hold.
   const keyCount = 40;

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { RpcError } from "../../../server/rpc/status.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** How long a call may wait for a lock or for leadership. */
@@ -188,8 +188,8 @@ describe("locks and elections behave as in etcd", () => {
   test.each(Object.entries(scenarios))("%s", async (_, scenario) => {
     const servers = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
     const [theirs, ours] = await Promise.all(
-      servers.map(async ({ endpoint }) => {
-        const client = new Client({ endpoints: [endpoint] });
+      servers.map(async ({ clientUrl }) => {
+        const client = new Client({ endpoints: [clientUrl] });
         const lines: unknown[] = [];
         await scenario(client, (line) => lines.push(line));
         client.close();

@@ -1,11 +1,12 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Auth, KV, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 type Request = MessageInitShape<typeof KV.method.rangeStream.input>;
 
@@ -50,9 +51,7 @@ async function readMerged({ client }: ClusterMember, request: Request, headers =
 function runOnBothServers(scenario: (cluster: Cluster) => Promise<readonly string[]>): Promise<(readonly string[])[]> {
   return Promise.all(
     ["source-3.7", "etcd-3.7"].map(async (server) => {
-      const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags: ["--bcrypt-cost=4"] });
-      onTestFinished(() => cluster.destroy());
-      await cluster.start();
+      const cluster = await startCluster({ binary: serverBinary(server), size: 1, flags: ["--bcrypt-cost=4"] });
       for (let index = 0; index < KEY_COUNT; index++)
         await cluster.member(0).client.put(`p/${String(index + 10)}`, "x".repeat(100_000), 30_000);
       return scenario(cluster);

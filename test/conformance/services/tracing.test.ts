@@ -1,9 +1,9 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { SpanCollector, type CollectedSpan } from "./span-collector.ts";
 
 const TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
@@ -18,13 +18,11 @@ async function runWithTracing(
   flags: readonly string[],
   work: (client: Client) => Promise<unknown>,
 ): Promise<string> {
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary(server),
     size: 1,
     flags: ["--enable-distributed-tracing", ...flags],
   });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
   const client = new Client({ endpoints: cluster.endpoints });
   await work(client).finally(() => client.close());
   await cluster.member(0).stop();

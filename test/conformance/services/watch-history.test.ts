@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 
 /** Starts a watch at a past revision and returns the header revision and the event revisions of its first responses. */
 async function firstResponses(endpoint: string): Promise<readonly unknown[]> {
@@ -28,8 +28,8 @@ test("a watch response's header has the current revision for historical events, 
     { revision: 6n, created: false, events: [2n, 4n] },
     { revision: 7n, created: false, events: [7n] },
   ];
-  expect(await firstResponses(etcd.endpoint)).toEqual(expected);
-  expect(await firstResponses(kvorum.endpoint)).toEqual(expected);
+  expect(await firstResponses(etcd.clientUrl)).toEqual(expected);
+  expect(await firstResponses(kvorum.clientUrl)).toEqual(expected);
 });
 
 /** Returns the number of events in each response of a watch that replays ten large events. */
@@ -49,8 +49,8 @@ async function eventsPerResponse(endpoint: string): Promise<readonly number[]> {
 
 test("sends two megabytes of history in one response if the watcher did not request fragments", async () => {
   const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  expect(await eventsPerResponse(etcd.endpoint)).toEqual([10]);
-  expect(await eventsPerResponse(kvorum.endpoint)).toEqual([10]);
+  expect(await eventsPerResponse(etcd.clientUrl)).toEqual([10]);
+  expect(await eventsPerResponse(kvorum.clientUrl)).toEqual([10]);
 });
 
 /** Returns the responses to a client that keeps using a watch ID after compaction has canceled that watcher. */
@@ -83,7 +83,7 @@ async function responsesAfterCompaction(endpoint: string): Promise<readonly unkn
 
 test("a watcher that compaction has canceled keeps its ID until the client cancels it", async () => {
   const [etcd, kvorum] = await Promise.all([startEtcd(tempFolder()), startKvorum(tempFolder())]);
-  const expected = await responsesAfterCompaction(etcd.endpoint);
+  const expected = await responsesAfterCompaction(etcd.clientUrl);
   expect(expected).toContainEqual(expect.objectContaining({ compactRevision: 4n }));
-  expect(await responsesAfterCompaction(kvorum.endpoint)).toEqual(expected);
+  expect(await responsesAfterCompaction(kvorum.clientUrl)).toEqual(expected);
 });

@@ -1,23 +1,22 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Auth } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** The names under which Kvorum lists the single bytes 0xfe, 0xff and 0xfd, which are not valid UTF-8. */
 const [USER_FE, USER_FF, ROLE_FD] = ["\uFFFDfe", "\uFFFDff", "\uFFFDfd"];
 
-async function createCluster(server: string, flags: readonly string[] = []): Promise<Cluster> {
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
-  onTestFinished(() => cluster.destroy());
-  return cluster;
+function clusterOfOne(server: string, flags: readonly string[] = []): Promise<Cluster> {
+  return createCluster({ binary: serverBinary(server), size: 1, flags });
 }
 
 async function sendRawAuthRequest({ clientUrl }: ClusterMember, method: string, hex: string): Promise<void> {
@@ -41,7 +40,7 @@ async function sendRawAuthRequest({ clientUrl }: ClusterMember, method: string, 
  */
 async function startEtcd36(): Promise<Cluster> {
   const snapshots = ["--snapshot-count=2", "--snapshot-catchup-entries=1"];
-  const cluster = await createCluster("etcd", ["--strict-reconfig-check=false", "--bcrypt-cost=4", ...snapshots]);
+  const cluster = await clusterOfOne("etcd", ["--strict-reconfig-check=false", "--bcrypt-cost=4", ...snapshots]);
   await cluster.start();
   const etcd = cluster.member(0);
   for (const name of ["61", "fe", "ff"]) await sendRawAuthRequest(etcd, "UserAdd", `0a01${name}120161`);
@@ -76,7 +75,7 @@ function saveSnapshot({ clientUrl }: ClusterMember): string {
 }
 
 async function restoreAndStart(server: "source-3.7" | "etcd-3.7", file: string): Promise<ClusterMember> {
-  const member = (await createCluster(server)).member(0);
+  const member = (await clusterOfOne(server)).member(0);
   const { name, dataDir, peerUrl } = member;
   const memberFlags = [
     `--name=${name}`,

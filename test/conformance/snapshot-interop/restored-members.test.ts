@@ -1,13 +1,13 @@
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, ClusterMember } from "../../support/members/cluster.ts";
+import { initialClusterFlag, type Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
-import { etcdBinary, run, startKvorum } from "../../support/members/etcd-binaries.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startKvorum, createCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /**
@@ -38,8 +38,7 @@ type Restore = readonly [snapshot: Snapshot, ...flags: string[]] | undefined;
  * undefined starts without data.
  */
 async function restoreCluster(...restores: readonly Restore[]): Promise<Cluster> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: restores.length });
-  onTestFinished(() => cluster.destroy());
+  const cluster = await createCluster({ binary: serverBinary("source"), size: restores.length });
   const initialCluster = cluster.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
   for (const [index, restore] of restores.entries()) {
     if (!restore) continue;
@@ -112,44 +111,16 @@ test("members restored from the same snapshot form a cluster that accepts a new 
 });
 
 test("etcd and Kvorum members form one cluster after each is restored with its own etcdutl", async () => {
-  const ports = await freePorts(6);
-  const memberConfigs = ["etcd", "source", "etcd"].map((kind, index) => ({
-    kind,
-    name: `m${String(index)}`,
-    peerUrl: `http://127.0.0.1:${String(ports[index])}`,
-    clientUrl: `http://127.0.0.1:${String(ports[index + 3])}`,
-  }));
-  const initialCluster = memberConfigs.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
-  const folder = tempFolder();
-  const members = memberConfigs.map(({ kind, name, peerUrl, clientUrl }) => {
-    const memberFlags = ["--name", name, "--initial-advertise-peer-urls", peerUrl, "--initial-cluster", initialCluster];
-    const memberFolder = join(folder, name);
+  const [etcd, kvorum] = [serverBinary("etcd"), serverBinary("source")];
+  const cluster = await createCluster({ binary: etcd, firstBinaries: [etcd, kvorum], size: 3 });
+  for (const member of cluster.members) {
     const restore = [
-      "snapshot",
-      "restore",
-      join(snapshotFolder(), "first"),
-      "--data-dir",
-      join(memberFolder, "data"),
-      ...memberFlags,
-    ];
-    if (kind === "etcd") run(etcdBinary("etcdutl"), restore);
-    else expect(kvorumTool("etcdutl", ...restore).status).toBe(0);
-    const urls = [
-      "--listen-peer-urls",
-      peerUrl,
-      "--listen-client-urls",
-      clientUrl,
-      "--advertise-client-urls",
-      clientUrl,
-    ];
-    const command = [...serverBinary(kind).command, "--data-dir", join(memberFolder, "data"), ...memberFlags, ...urls];
-    return new ClusterMember({ name, folder: memberFolder, clientUrl, peerUrl, listenPeerUrl: peerUrl, command });
-  });
-  onTestFinished(async () => {
-    await Promise.all(members.map((member) => member.kill()));
-    for (const { client } of members) client.close();
-  });
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
-  expect(new Set(await hashesAfterWrite(members)).size).toBe(1);
+      ["snapshot", "restore", join(snapshotFolder(), "first"), "--data-dir", member.dataDir],
+      ["--name", member.name, "--initial-advertise-peer-urls", member.peerUrl, initialClusterFlag(cluster.members)],
+    ].flat();
+    if (member === cluster.member(1)) expect(kvorumTool("etcdutl", ...restore).status).toBe(0);
+    else run(etcdBinary("etcdutl"), restore);
+  }
+  await cluster.start();
+  expect(new Set(await hashesAfterWrite(cluster.members)).size).toBe(1);
 });

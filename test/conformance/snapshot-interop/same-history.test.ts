@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { comparableResponse, contentsOf } from "../../support/clients/comparable-responses.ts";
-import { startServer } from "../../support/members/etcd-binaries.ts";
 import { RandomOperations } from "../../support/clients/random-operations.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startServer } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { HAS_LONG_CASES, TEST_SEED } from "../../support/harness/test-seed.ts";
 
@@ -38,8 +38,8 @@ test.each([
       startServer(serverBinary(reference).command, tempFolder()),
       startServer(serverBinary(server).command, tempFolder()),
     ]);
-    const etcd = new Client({ endpoints: [etcdServer.endpoint] });
-    const kvorum = new Client({ endpoints: [kvorumServer.endpoint] });
+    const etcd = new Client({ endpoints: [etcdServer.clientUrl] });
+    const kvorum = new Client({ endpoints: [kvorumServer.clientUrl] });
     const operations = new RandomOperations(seed);
     let refused = 0;
     for (let i = 1; i <= OPERATION_COUNT; i++) {

@@ -2,23 +2,25 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { comparableResponse, contentsOf } from "../../support/clients/comparable-responses.ts";
-import { etcdBinary, run, startEtcd, startKvorum, startServer } from "../../support/members/etcd-binaries.ts";
+import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { goldenPath } from "../../support/harness/golden.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { RandomOperations } from "../../support/clients/random-operations.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startEtcd, startKvorum, startServer } from "../../support/members/start-members.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /**
  * Runs random operations, saves a snapshot with etcdctl, and returns the file and the cluster's contents at that time.
  */
 async function fillAndSave(
-  server: Awaited<ReturnType<typeof startEtcd>>,
+  server: ClusterMember,
   seed: number,
   count = 1500,
 ): Promise<{ readonly file: string; readonly contents: unknown }> {
-  const client = new Client({ endpoints: [server.endpoint] });
+  const client = new Client({ endpoints: [server.clientUrl] });
   const operations = new RandomOperations(seed);
   for (let i = 0; i < count; i++) {
     const { revision } = await comparableResponse(operations.next(), client);
@@ -31,8 +33,8 @@ async function fillAndSave(
   return { file, contents };
 }
 
-async function readContents(server: Awaited<ReturnType<typeof startEtcd>>): Promise<unknown> {
-  const client = new Client({ endpoints: [server.endpoint] });
+async function readContents(server: ClusterMember): Promise<unknown> {
+  const client = new Client({ endpoints: [server.clientUrl] });
   const contents = await contentsOf(client);
   client.close();
   return contents;
@@ -77,13 +79,13 @@ test("Kvorum in 3.6 mode restores an etcd 3.7 snapshot and reports version 3.6",
   expect(kvorumTool("etcdutl", "snapshot", "restore", file, "--data-dir", dataDir, ...RESTORE_FLAGS).status).toBe(0);
   const kvorum = await startKvorum(dataDir, ...START_FLAGS);
   expect(kvorum.etcdctl("get", "a", "--print-value-only").trim()).toBe("1");
-  const version: unknown = await (await fetch(`${kvorum.endpoint}/version`)).json();
+  const version: unknown = await (await fetch(`${kvorum.clientUrl}/version`)).json();
   expect(version).toMatchObject({ etcdcluster: "3.6.0", storage: "3.6.0" });
 });
 
-async function startAsVersion37(server: "source-3.7" | "etcd-3.7", dataDir: string): ReturnType<typeof startServer> {
+async function startAsVersion37(server: "source-3.7" | "etcd-3.7", dataDir: string): Promise<ClusterMember> {
   const started = await startServer(serverBinary(server).command, dataDir, START_FLAGS);
-  const versions = async (): Promise<unknown> => (await fetch(`${started.endpoint}/version`)).json();
+  const versions = async (): Promise<unknown> => (await fetch(`${started.clientUrl}/version`)).json();
   await expect.poll(versions).toMatchObject({ etcdcluster: "3.7.0", storage: "3.7.0" });
   return started;
 }
@@ -129,8 +131,8 @@ test("a restore with a bumped revision gives the same contents with etcd's and K
 /**
  * Returns the contents once the hash is stable, because a restored member compacts in the background when it starts.
  */
-async function contentsAfterCompaction(server: Awaited<ReturnType<typeof startEtcd>>): Promise<unknown> {
-  const client = new Client({ endpoints: [server.endpoint] });
+async function contentsAfterCompaction(server: ClusterMember): Promise<unknown> {
+  const client = new Client({ endpoints: [server.clientUrl] });
   const read = { key: Buffer.from("key/"), revision: 5n };
   await expect(client.kv.range(read)).rejects.toThrow("required revision has been compacted");
   await expect
@@ -154,7 +156,7 @@ test("dump-log prints the same requests while an etcd or Kvorum member runs and 
     expect(running).toMatchObject({ status: 0, stderr: "" });
     const text = kvorumTool("kvorum", "dump-log", dataDir, "--format", "text").stdout;
     for (let i = 0; i < 20; i++) expect(text).toContain(`"key":"k${i}"`);
-    await server.stop("SIGKILL");
+    await server.kill();
     const stopped = kvorumTool("kvorum", "dump-log", dataDir);
     expect(stopped.bytes.subarray(0, running.bytes.length)).toEqual(running.bytes);
   }

@@ -13,14 +13,14 @@ import {
   RangeRequest_SortTarget,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { TestCA } from "../../support/tls/certificates.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { comparableResponse } from "../../support/clients/comparable-responses.ts";
-import { startServer } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import type { FlagRow, LogRow, SpanRow } from "../../support/members/flag-row.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startServer, startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const key = bytes("k");
@@ -100,17 +100,17 @@ async function expectVersion(urls: readonly string[], version: string): Promise<
 }
 
 async function collectResponses(server: string, version: string): Promise<readonly string[]> {
-  const { endpoint } = await startServer(serverBinary(server).command, tempFolder());
-  await expectVersion([endpoint], version);
-  const client = new Client({ endpoints: [endpoint] });
+  const { clientUrl } = await startServer(serverBinary(server).command, tempFolder());
+  await expectVersion([clientUrl], version);
+  const client = new Client({ endpoints: [clientUrl] });
   onTestFinished(() => client.close());
-  const responses = [JSON.stringify(await fetchVersions(endpoint))];
+  const responses = [JSON.stringify(await fetchVersions(clientUrl))];
   for (const [name, make] of Object.entries(CALLS))
     responses.push(`${name}: ${(await comparableResponse({ name, make }, client)).text}`);
-  const error = await sendRawRequest(endpoint, "KV/Range", "ffffff");
+  const error = await sendRawRequest(clientUrl, "KV/Range", "ffffff");
   // Some builds of Go's protobuf library write a non-breaking space.
   responses.push(`malformed request: ${String(error?.details.replace("\u00A0", " "))}`);
-  const metrics = await (await fetch(`${endpoint}/metrics`)).text();
+  const metrics = await (await fetch(`${clientUrl}/metrics`)).text();
   for (const family of [RESPONSE_BY_DIFFERENCE.hasLatencyMetrics, RESPONSE_BY_DIFFERENCE.hasV2StoreMetrics])
     responses.push(`${family}: ${String(metrics.includes(`# TYPE ${family} `))}`);
   return responses;
@@ -137,8 +137,8 @@ test.each([
   ["Auth/UserAdd", "0a01ff120161", "string field contains invalid UTF-8"],
   ["Cluster/MemberAdd", "0a01ff", "string field contains invalid UTF-8"],
 ])("%s rejects the bytes %s with the error message of etcd 3.7", async (method, hex, message) => {
-  const { endpoint } = await startServer(serverBinary("source-3.7").command, tempFolder());
-  const error = await sendRawRequest(endpoint, method, hex);
+  const { clientUrl } = await startServer(serverBinary("source-3.7").command, tempFolder());
+  const error = await sendRawRequest(clientUrl, method, hex);
   expect(error).toMatchObject({ code: 13, details: `grpc: error unmarshalling request: ${message}` });
 });
 
@@ -157,9 +157,7 @@ async function moveLeader(cluster: Cluster, member: ClusterMember): Promise<void
 test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 upgrades to 3.7 when its last 3.6 member leaves, and returns to 3.6 by a downgrade", async () => {
   // Every member that joins needs a snapshot.
   const flags = ["--strict-reconfig-check=false", "--snapshot-count=2", "--snapshot-catchup-entries=1"];
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 1, flags });
   const driver = new MembershipDriver(cluster);
   const join = async (server: string, snapshotSender: ClusterMember): Promise<ClusterMember> => {
     await moveLeader(cluster, snapshotSender);
@@ -202,9 +200,7 @@ test("a cluster of Kvorum, etcd 3.6 and etcd 3.7 upgrades to 3.7 when its last 3
 async function maxStreamsWithTls(server: string): Promise<number | undefined> {
   const testCA = await TestCA.make(tempFolder(), "streams");
   const tls = { caFile: testCA.caFile, ...(await testCA.issue("member", ["127.0.0.1"])) };
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, tls });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary(server), size: 1, tls });
   const [ca, cert, privateKey] = [tls.caFile, tls.certFile, tls.keyFile].map((file) => readFileSync(file));
   const session = connect(cluster.member(0).clientUrl, { ca, cert, key: privateKey });
   const [settings] = (await once(session, "remoteSettings")) as [Settings];

@@ -1,11 +1,9 @@
-import { spawn } from "node:child_process";
-import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { expect, test } from "vitest";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startProcess } from "../../support/processes/start-process.ts";
 
 /** A config file full of constructs that a YAML 1.2 parser or a strict parser would interpret differently. */
 const CONFIG_TEXT = `---
@@ -25,6 +23,7 @@ listen-peer-urls: http://127.0.0.1:0
 ---
 `;
 
+const START_MESSAGE = '"msg":"starting an etcd';
 const EXPECTED = {
   name: "merged",
   "data-dir": "12:30",
@@ -38,16 +37,8 @@ test.each(["etcd", "etcd-3.7", "source-3.7"])(
     const folder = tempFolder();
     const file = join(folder, "etcd.yml");
     writeFileSync(file, `\uFEFF${CONFIG_TEXT.replaceAll("\n", "\r\n")}`, "utf16le");
-    const [program, ...args] = serverBinary(name).command;
-    const server = spawn(program, [...args, "--config-file", file], {
-      cwd: folder,
-      stdio: ["ignore", "ignore", "pipe"],
-    });
-    const exited = once(server, "exit");
-    let line = "{}";
-    for await (line of createInterface(server.stderr)) if (line.includes('"msg":"starting an etcd')) break;
-    server.kill("SIGKILL");
-    await exited;
-    expect(JSON.parse(line)).toMatchObject(EXPECTED);
+    const server = startProcess(["env", `--chdir=${folder}`, ...serverBinary(name).command, "--config-file", file]);
+    await server.logged(START_MESSAGE);
+    expect(JSON.parse(server.lineWith(START_MESSAGE) ?? "{}")).toMatchObject(EXPECTED);
   },
 );

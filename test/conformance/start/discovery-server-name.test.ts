@@ -1,12 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { TestCA } from "../../support/tls/certificates.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const TOKEN = "8A591FAB";
@@ -59,9 +59,7 @@ async function startRegistry({ certFile, keyFile }: { certFile: string; keyFile:
   const url = `https://127.0.0.1:${String(port)}`;
   const flags = [`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`];
   const certificate = [`--cert-file=${certFile}`, `--key-file=${keyFile}`];
-  const cluster = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags: [...flags, ...certificate] });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  await startCluster({ binary: serverBinary("etcd"), size: 1, flags: [...flags, ...certificate] });
   return url;
 }
 

@@ -1,13 +1,13 @@
-import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/members/cluster.ts";
-import { run, etcdBinary, startEtcd, startKvorum, type RunningEtcd } from "../../support/members/etcd-binaries.ts";
+import { expect, test } from "vitest";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
+import { run, etcdBinary } from "../../support/members/etcd-binaries.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startEtcd, startKvorum, createCluster, startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { startProcess } from "../../support/processes/start-process.ts";
 
 const TOKEN = "8A591FAB";
 
@@ -15,18 +15,12 @@ const TOKEN = "8A591FAB";
  * Creates members that find each other only through the registry, which is the cluster that serves as the discovery
  * service. The discovery flags come after the test cluster's default flags and override them.
  */
-async function createDiscoveryCluster(
-  registry: RunningEtcd,
-  server: "source" | "etcd",
-  size: number,
-): Promise<Cluster> {
-  const flags = ["--initial-cluster=", `--discovery-token=${TOKEN}`, `--discovery-endpoints=${registry.endpoint}`];
-  const cluster = await Cluster.create({ binary: serverBinary(server), size, flags });
-  onTestFinished(() => cluster.destroy());
-  return cluster;
+function createDiscoveryCluster(registry: ClusterMember, server: "source" | "etcd", size: number): Promise<Cluster> {
+  const flags = ["--initial-cluster=", `--discovery-token=${TOKEN}`, `--discovery-endpoints=${registry.clientUrl}`];
+  return createCluster({ binary: serverBinary(server), size, flags });
 }
 
-function registeredMembers(registry: RunningEtcd): readonly string[] {
+function registeredMembers(registry: ClusterMember): readonly string[] {
   const lines = registry.etcdctl("get", `/_etcd/registry/${TOKEN}/members`, "--prefix", "--print-value-only");
   return lines.trim().split("\n").toSorted();
 }
@@ -63,14 +57,8 @@ test("Kvorum and etcd members register under the same key", async () => {
     const registry = await startEtcd(tempFolder());
     registry.etcdctl("put", `/_etcd/registry/${TOKEN}/_config/size`, "1");
     const flags = ["--initial-advertise-peer-urls=http://127.0.0.1:4242", "--initial-cluster="];
-    const discoveryFlags = [`--discovery-token=${TOKEN}`, `--discovery-endpoints=${registry.endpoint}`];
-    const cluster = await Cluster.create({
-      binary: serverBinary(server),
-      size: 1,
-      flags: [...flags, ...discoveryFlags],
-    });
-    onTestFinished(() => cluster.destroy());
-    await cluster.start();
+    const discoveryFlags = [`--discovery-token=${TOKEN}`, `--discovery-endpoints=${registry.clientUrl}`];
+    await startCluster({ binary: serverBinary(server), size: 1, flags: [...flags, ...discoveryFlags] });
     keys.push(registry.etcdctl("get", `/_etcd/registry/${TOKEN}/members`, "--prefix"));
   }
   expect(keys[0]).toBe(keys[1]);
@@ -86,16 +74,10 @@ test("Kvorum and etcd read the same discovery settings from a config file and re
     }
     const [client = 0, peer = 0] = await freePorts(2);
     const file = join(tempFolder(), "etcd.yml");
-    writeFileSync(file, configurationFile({ client, peer, registry: registry.endpoint }));
-    const [program, ...args] = serverBinary(server).command;
-    const member = spawn(program, [...args, "--config-file", file], { stdio: ["ignore", "ignore", "pipe"] });
-    onTestFinished(() => void member.kill("SIGKILL"));
-    let log = "";
-    member.stderr.on("data", (chunk) => (log += String(chunk)));
-    await waitUntil("the member is healthy", async () => {
-      if (member.exitCode !== null) throw new Error(`the member exited: ${log}`);
-      return (await fetch(`http://127.0.0.1:${String(client)}/health`)).ok || undefined;
-    });
+    writeFileSync(file, configurationFile({ client, peer, registry: registry.clientUrl }));
+    const member = startProcess([...serverBinary(server).command, "--config-file", file]);
+    await member.logged("ready to serve client requests");
+    await expect.poll(async () => (await fetch(`http://127.0.0.1:${String(client)}/health`)).ok).toBe(true);
     keys.push(registry.etcdctl("--user=root:secret", "get", `/_etcd/registry/${TOKEN}/members`, "--prefix"));
   }
   expect(keys[0]).toContain("found=http://127.0.0.1:4242");

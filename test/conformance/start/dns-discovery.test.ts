@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { TestCA } from "../../support/tls/certificates.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
-import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { NameServer } from "../../support/network/name-server.ts";
 import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
@@ -60,18 +59,14 @@ async function startAll(members: readonly ClusterMember[]): Promise<void> {
 
 /** Checks that every member lists all members with the peer URLs from DNS, and that they form one cluster. */
 function expectOneCluster(members: readonly ClusterMember[], peerUrls: readonly string[]): void {
-  for (const { clientUrl } of members) {
-    const lines = etcdctl(clientUrl, "member", "list").trim().split("\n");
+  for (const member of members) {
+    const lines = member.etcdctl("member", "list").trim().split("\n");
     expect(lines.map((line) => line.split(", ").slice(2, 4).join("=")).toSorted()).toEqual(
       peerUrls.map((url, i) => `m${String(i)}=${url}`),
     );
   }
-  etcdctl(members.at(-1)!.clientUrl, "put", "key", "value");
-  expect(etcdctl(members[0]!.clientUrl, "get", "key", "--print-value-only")).toBe("value\n");
-}
-
-function etcdctl(endpoint: string, ...args: string[]): string {
-  return run(etcdBinary("etcdctl"), ["--endpoints", endpoint, ...args]);
+  members.at(-1)!.etcdctl("put", "key", "value");
+  expect(members[0]!.etcdctl("get", "key", "--print-value-only")).toBe("value\n");
 }
 
 test.each([

@@ -1,10 +1,11 @@
 import { readFileSync } from "node:fs";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Auth, Compare_CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import type { LogRow } from "../../support/members/flag-row.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 type LogLine = Readonly<Record<string, unknown>>;
 
@@ -41,9 +42,7 @@ async function collectLog(
     "--warning-apply-duration=1ns",
     "--warning-unary-request-duration=1ns",
   ];
-  const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary(server), size: 1, flags });
   const member = cluster.member(0);
   for (const value of ["1", "2", "3", "4"]) await member.client.put("a", value);
   await sendSampleRequests(member);

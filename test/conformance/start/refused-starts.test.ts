@@ -2,8 +2,8 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { startEtcd, startKvorum } from "../../support/members/etcd-binaries.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/members/refused-start.ts";
+import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /**

@@ -1,14 +1,14 @@
 import { readFileSync } from "node:fs";
 import { create, toBinary } from "@bufbuild/protobuf";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
 import { encodeMessage } from "../../../server/proto/raft-codec.ts";
 import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
 import { raftHeaders } from "../../../server/transport/network-identity.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { message } from "../../support/network/peer-member.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 import { runKvorumTool, runEtcdTool } from "../etcdutl/both-tools.ts";
 
 /** An ID that belongs to no member of the cluster. A member accepts Raft messages from it anyway. */
@@ -31,10 +31,6 @@ async function proposeNewerRequest({ client, peerUrl }: ClusterMember): Promise<
   if (response.status !== 204) throw new Error(`${String(response.status)} ${await response.text()}`);
 }
 
-function etcdctl({ clientUrl }: ClusterMember, ...args: string[]): string {
-  return run(etcdBinary("etcdctl"), ["--endpoints", clientUrl, ...args]);
-}
-
 function countRefusedDowngrades({ logPath }: ClusterMember): number {
   return readFileSync(logPath, "utf8").split("WAL contains newer entries").length - 1;
 }
@@ -54,8 +50,7 @@ test.each([
   "%s keeps storage version 3.6 while its log contains an entry that 3.5 does not support",
   async (server, etcdutl) => {
     const flags = [`--snapshot-count=${String(SNAPSHOT_COUNT)}`];
-    const cluster = await Cluster.create({ binary: serverBinary(server), size: 1, flags });
-    onTestFinished(() => cluster.destroy());
+    const cluster = await createCluster({ binary: serverBinary(server), size: 1, flags });
     const member = cluster.member(0);
     await cluster.start();
     await waitForStorageVersion(member, "3.6.0");
@@ -63,7 +58,7 @@ test.each([
     // This entry does not block the downgrade. The member takes a snapshot after it lowers the cluster version, and
     // that snapshot covers the entry.
     await proposeNewerRequest(member);
-    etcdctl(member, "downgrade", "enable", "3.5");
+    member.etcdctl("downgrade", "enable", "3.5");
     await waitForStorageVersion(member, "3.5.0");
 
     await proposeNewerRequest(member);
@@ -73,7 +68,7 @@ test.each([
     await expect.poll(() => countRefusedDowngrades(member), { timeout: 30_000 }).toBeGreaterThan(1);
     expect((await member.client.status()).storageVersion).toBe("3.6.0");
 
-    for (let i = 0; i <= SNAPSHOT_COUNT; i++) etcdctl(member, "put", "key", String(i));
+    for (let i = 0; i <= SNAPSHOT_COUNT; i++) member.etcdctl("put", "key", String(i));
     await waitForStorageVersion(member, "3.5.0");
   },
 );

@@ -6,7 +6,6 @@ import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCA } from "../../support/tls/certificates.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
-import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { V2Registry } from "../../support/members/v2-registry.ts";
@@ -25,20 +24,18 @@ test("Kvorum and etcd members bootstrap one cluster through a discovery token on
   await startAll(members);
   const expectedRegistrations = members.map(({ peerUrl }, i) => `m${String(i)}=${peerUrl}`);
   expect((await registry.members(url)).map(({ value }) => value).toSorted()).toEqual(expectedRegistrations);
-  const memberLists = members.map(({ clientUrl }) =>
-    etcdctl(clientUrl, "member", "list").trim().split("\n").toSorted(),
-  );
+  const memberLists = members.map((member) => member.etcdctl("member", "list").trim().split("\n").toSorted());
   expect(memberLists[0]).toHaveLength(3);
   expect(memberLists[1]).toEqual(memberLists[0]);
   expect(memberLists[2]).toEqual(memberLists[0]);
-  etcdctl(members[1]!.clientUrl, "put", "key", "value");
-  expect(etcdctl(members[0]!.clientUrl, "get", "key", "--print-value-only")).toBe("value\n");
+  members[1]!.etcdctl("put", "key", "value");
+  expect(members[0]!.etcdctl("get", "key", "--print-value-only")).toBe("value\n");
 
   // After a restart, the members read the membership from their logs and do not need the discovery service.
   await registry.stop();
   for (const member of members) await member.stop();
   await startAll(members);
-  expect(etcdctl(members[2]!.clientUrl, "get", "key", "--print-value-only")).toBe("value\n");
+  expect(members[2]!.etcdctl("get", "key", "--print-value-only")).toBe("value\n");
 });
 
 test("Kvorum and etcd members register under the same key and get the same IDs", async () => {
@@ -58,7 +55,7 @@ test("Kvorum and etcd members register under the same key and get the same IDs",
     ];
     const member = await createDiscoveryMember({ server, name: "a", flags });
     await startAll([member]);
-    const { header } = JSON.parse(etcdctl(member.clientUrl, "member", "list", "-w", "json")) as MemberListOutput;
+    const { header } = JSON.parse(member.etcdctl("member", "list", "-w", "json")) as MemberListOutput;
     results.push({ written: await registry.members(url), cluster: header.cluster_id, member: header.member_id });
     await member.stop();
   }
@@ -188,8 +185,8 @@ async function bootstrapMixedCluster(
     );
   }
   await startAll(members);
-  for (const { clientUrl } of members) {
-    expect(etcdctl(clientUrl, "member", "list").trim().split("\n")).toHaveLength(2);
+  for (const member of members) {
+    expect(member.etcdctl("member", "list").trim().split("\n")).toHaveLength(2);
   }
 }
 
@@ -213,10 +210,6 @@ async function logOfFailedStart(
   await member.ended();
   expect(member.exit).toBe(1);
   return member.lastLog();
-}
-
-function etcdctl(endpoint: string, ...args: string[]): string {
-  return run(etcdBinary("etcdctl"), ["--endpoints", endpoint, ...args]);
 }
 
 /** Starts an HTTP server that runs until the test finishes. */

@@ -3,12 +3,11 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { secretText, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
 import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
 import { clientWith, clusterSecrets } from "../../support/members/secured-member.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 test("gRPC, the gateway, metrics and the peer port load new certificates and CAs without a restart", async () => {
   const [old, next] = [await clusterSecrets(), await clusterSecrets()];
@@ -17,9 +16,7 @@ test("gRPC, the gateway, metrics and the peer port load new certificates and CAs
   const [port = 0] = await freePorts(1);
   const metricsUrl = `https://127.0.0.1:${String(port)}`;
   const flags = [`--listen-metrics-urls=${metricsUrl}`];
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, tls: files, flags });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 1, tls: files, flags });
   const { clientUrl, peerUrl } = cluster.member(0);
   const probeEndpoints = (secret: SecretData): Promise<readonly boolean[]> => {
     const pem = (key: string): Buffer => Buffer.from(secretText(secret, key) ?? "");

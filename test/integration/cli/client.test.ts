@@ -5,10 +5,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { startDev } from "../../support/members/installed-kvorum.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster, createServer } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 const KVORUM = join(repositoryRoot, "dist/bin/kvorum");
@@ -24,18 +24,10 @@ function kvorum(args: readonly string[], { input = "", env = {} } = {}) {
 
 /** Starts one member with `kvorum etcd` and returns its client URL. */
 async function startMember(scheme = "http", ...flags: readonly string[]) {
-  const [client, peer] = await freePorts(2);
-  const url = `${scheme}://127.0.0.1:${String(client)}`;
-  const urls = [
-    `--listen-client-urls=${url}`,
-    `--advertise-client-urls=${url}`,
-    `--listen-peer-urls=http://127.0.0.1:${String(peer)}`,
-  ];
-  const child = spawn(KVORUM, ["etcd", `--data-dir=${tempFolder()}`, "--bcrypt-cost=4", ...urls, ...flags]);
-  onTestFinished(() => void child.kill("SIGKILL"));
-  let log = "";
-  child.stderr.on("data", (data) => (log += String(data)));
-  await expect.poll(() => log).toContain("ready to serve client requests");
+  const member = await createServer([KVORUM, "etcd"], tempFolder(), ["--bcrypt-cost=4"]);
+  const url = member.clientUrl.replace("http", scheme);
+  member.start(`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`, ...flags);
+  await member.ready();
   return url;
 }
 
@@ -116,9 +108,7 @@ test.each([
   "a request that %s for lack of a quorum fails with a one-line error about the missing leader",
   async (_, gate, putError) => {
     const flags = ["--election-timeout=500", `--feature-gates=ClientRedirect=${gate}`];
-    const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 2, flags });
-    onTestFinished(() => cluster.destroy());
-    await cluster.start();
+    const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 2, flags });
     await cluster.member(1).kill();
     await expect.poll(async () => (await cluster.member(0).client.status()).leader).toBe(0n);
     const env = { ETCDCTL_ENDPOINTS: cluster.endpointsFlag, ETCDCTL_COMMAND_TIMEOUT: "500ms" };

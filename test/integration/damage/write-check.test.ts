@@ -1,8 +1,8 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Compare_CompareTarget as CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { flipBit } from "../../support/storage/damaged-files.ts";
 import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 
@@ -10,13 +10,11 @@ import { reportedMemoryLimit } from "../../support/processes/reported-memory-lim
 const MEMORY_LIMIT = reportedMemoryLimit(256);
 
 test("a damaged sole member refuses a comparison that is too large to check, and keeps running", async () => {
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("kvorum"),
     size: 1,
     wrapper: () => MEMORY_LIMIT,
   });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
   const member = cluster.member(0);
   await member.client.put("k/", "damaged value".padEnd(4000, "."), 30_000);
   for (let count = 0; count < 70; count++) await member.client.put(`k/${count}`, "v".repeat(2 ** 20), 30_000);

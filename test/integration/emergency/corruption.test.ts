@@ -1,21 +1,20 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmType,
   KV,
   Maintenance,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { damageStore } from "../../support/storage/damaged-store.ts";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
 /** Starts three members and writes some keys, then stops one follower and damages its store. */
 async function damagedCluster(...flags: string[]): Promise<{ cluster: Cluster; damaged: ClusterMember; id: bigint }> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3, flags });
   for (let i = 0; i < 20; i++) {
     // Retry in case the leader has just changed.
     await waitUntil("a key is written", () => cluster.member(0).client.put(`key${String(i)}`, `value${String(i)}`));

@@ -1,10 +1,11 @@
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { ENTRY_PREFIX } from "../../../server/transport/peer-paths.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
 /**
@@ -16,13 +17,11 @@ async function clusterWithBug(member?: string, flags: readonly string[] = []): P
   const preloadUrl = `file://${join(repositoryRoot, "test/support/members/planted-failure.ts")}`;
   const [node, ...rest] = command;
   const memberPreloadUrl = member === undefined ? preloadUrl : `${preloadUrl}?member=${member}`;
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: { ...binary, command: [node, "--import", memberPreloadUrl, ...rest] },
     size: 3,
     flags,
   });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
   await waitUntil("a key is written", () => cluster.member(0).client.put("a", "1"));
   return cluster;
 }

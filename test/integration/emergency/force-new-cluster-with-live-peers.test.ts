@@ -1,13 +1,12 @@
-import { expect, onTestFinished, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { expect, test } from "vitest";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 const DISPUTED_REMOVAL_LOG = "a peer reports this member as removed, but the majority does not";
 
 test("--force-new-cluster is refused on a former leader whose log is longer than a running member's, but from an older term", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3 });
   const formerLeader = await cluster.leader();
   const [survivor, lost] = cluster.members.filter((member) => member !== formerLeader) as [
     ClusterMember,
@@ -25,9 +24,7 @@ test("--force-new-cluster is refused on a former leader whose log is longer than
 });
 
 test("--force-new-cluster is refused while a majority runs; if it is forced while the majority is unreachable, that majority survives a member's restart and a full outage", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3 });
   const [forced, second, third] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await forced.kill();
   await expect.poll(() => second.client.put("a", "", 10_000)).toBeDefined();

@@ -1,9 +1,10 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { startRemoved } from "../../support/members/start-removed.ts";
 
 function start(members: readonly ClusterMember[]): void {
@@ -26,9 +27,7 @@ async function expectExitAsRemoved(members: readonly ClusterMember[]): Promise<v
 const FLAGS = ["--strict-reconfig-check=false"];
 
 test("if two of three members were removed and start first after a full outage, they elect no leader unless their removed.json files are deleted", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags: FLAGS });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3, flags: FLAGS });
   const [forced, ...removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   onTestFinished(() => kill(removed));
   await kill(cluster.members);

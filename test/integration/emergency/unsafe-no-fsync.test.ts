@@ -1,7 +1,7 @@
-import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/members/cluster.ts";
+import { expect, test } from "vitest";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 import { SYNC_CALLS, systemCalls } from "../../support/processes/system-calls.ts";
 
 const WRITES = 50;
@@ -13,13 +13,12 @@ const WRITES = 50;
 async function writeAndKill(...flags: string[]): Promise<{ readonly syncs: number; readonly found: bigint }> {
   // With -D, the tracer runs as the child, so the kill hits the server and not strace.
   const trace = ["strace", "-D", "-f", "-y", "-e", `trace=${SYNC_CALLS}`, "-o"];
-  const cluster = await Cluster.create({
+  const cluster = await createCluster({
     binary: serverBinary("source"),
     size: 1,
     flags,
     wrapper: ({ folder }) => [...trace, `${folder}/trace`],
   });
-  onTestFinished(() => cluster.destroy());
   const member = cluster.member(0);
   await cluster.start();
   for (let i = 0; i < WRITES; i++) await member.client.put(`key${String(i)}`, "value");

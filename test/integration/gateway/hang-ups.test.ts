@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vit
 import { Cluster } from "../../support/members/cluster.ts";
 import { openFiles } from "../../support/processes/open-files.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
 /**
@@ -104,8 +105,7 @@ describe("with a running member", () => {
 });
 
 test("closes the connection of a probe that disconnects while the member waits for its cluster", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 2 });
-  onTestFinished(() => cluster.destroy());
+  const cluster = await createCluster({ binary: serverBinary("source"), size: 2 });
   const member = cluster.member(0);
   member.start();
   const probe = await waitUntil("its client port is open", async () => {

@@ -1,10 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { DowngradeRequest_DowngradeAction as Action, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { POLL_INTERVAL_MS } from "../../../server/replica/members/version-monitor.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 const WITHOUT_FLAG = serverBinary("source-3.7");
 
@@ -24,13 +25,11 @@ async function expectToStayAt36(member: ClusterMember): Promise<void> {
 }
 
 test("a cluster stays at 3.6 until each of its members is asked for 3.7", async () => {
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("source"),
     size: 1,
     flags: ["--strict-reconfig-check=false"],
   });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
   const [driver, initial] = [new MembershipDriver(cluster), cluster.member(0)];
   const join = async (): Promise<ClusterMember> => {
     const member = await driver.add({ isLearner: true, binary: WITHOUT_FLAG });
@@ -47,9 +46,7 @@ test("a cluster stays at 3.6 until each of its members is asked for 3.7", async 
 });
 
 test("without the flag, a new cluster gets 3.7, and returns to it when a downgrade is canceled", async () => {
-  const cluster = await Cluster.create({ binary: WITHOUT_FLAG, size: 1 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: WITHOUT_FLAG, size: 1 });
   const member = cluster.member(0);
   await expect.poll(() => clusterVersion(member)).toBe("3.7.0");
   await member.client.call(Maintenance.method.downgrade, { action: Action.ENABLE, version: "3.6" }, 10_000);

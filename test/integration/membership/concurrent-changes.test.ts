@@ -1,11 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { startRemoved } from "../../support/members/start-removed.ts";
 
 /**
@@ -16,12 +17,10 @@ const HEALTHY_AFTER_MS = 5500;
 const CALL_TIMEOUT_MS = 15_000;
 const { memberAdd, memberRemove } = ClusterService.method;
 
-async function startCluster(
+async function startWithLeader(
   size: number,
 ): Promise<{ readonly cluster: Cluster; readonly leaderFirst: ClusterMember[] }> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size });
   await sleep(HEALTHY_AFTER_MS);
   const leader = await cluster.leader();
   return { cluster, leaderFirst: [leader, ...cluster.members.filter((member) => member !== leader)] };
@@ -34,7 +33,7 @@ async function fetchMemberId({ client }: ClusterMember): Promise<bigint> {
 test.each([2, 3])(
   "concurrent requests to remove all %d members leave at least one, which keeps serving",
   async (size) => {
-    const { cluster, leaderFirst } = await startCluster(size);
+    const { cluster, leaderFirst } = await startWithLeader(size);
     await leaderFirst[0]!.client.put("key", "value");
     const ids = await Promise.all(leaderFirst.map(fetchMemberId));
     const leaderClient = leaderFirst[0]!.client;
@@ -54,7 +53,7 @@ test.each([
 ])(
   "adding three members concurrently through %s accepts only two, so the quorum is preserved",
   async (_, pickMember) => {
-    const { cluster, leaderFirst } = await startCluster(3);
+    const { cluster, leaderFirst } = await startWithLeader(3);
     const ports = await freePorts(3);
     const results = await Promise.all(
       ports.map((port, index) =>
@@ -70,9 +69,7 @@ test.each([
 );
 
 test("members that were down while another was restarted with --force-new-cluster exit as removed", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3 });
   for (const member of cluster.members) await member.kill();
   const [first, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
   first.start("--force-new-cluster");

@@ -6,8 +6,8 @@ import { operatorMain } from "../../../operator/cli/operator-command.ts";
 import { parseJobResult } from "../../../operator/types/jobs/job-result.ts";
 import { ArchivedCluster, keyLines } from "../../support/backup/archived-cluster.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { Client } from "../../../server/client/client.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
@@ -110,9 +110,7 @@ test("appends entries that only the WAL has up to the revision that is known to 
 test("leaves out an entry that the cluster overwrites after a rollback, and the archiver continues", async () => {
   const archived = await ArchivedCluster.start(serverBinary("source"));
   await archived.cluster.member(0).stop();
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3, flags: ["--unsafe-no-fsync"] });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3, flags: ["--unsafe-no-fsync"] });
   const client = new Client({ endpoints: cluster.endpoints });
   atEnd(() => client.close());
   const { header } = await client.maintenance.status({});

@@ -2,9 +2,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { changeFeed } from "../../../operator/etcd/change-feed.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
+import type { Cluster } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { findText, flipBit } from "../../support/storage/damaged-files.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
@@ -12,9 +13,7 @@ const large = (index: number): string => `value ${index}`.padEnd(4000, ".");
 
 /** Starts two members. Each of the given ones has a damaged value of the key that has its index as the name. */
 async function damagedCluster(damaged: readonly number[]): Promise<Cluster> {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 2 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 2 });
   for (const index of damaged) await cluster.member(0).client.put(String(index), large(index), 30_000);
   for (const index of damaged)
     await waitUntil("the value is stored", () => findText(cluster.member(index).dataDir, ".val", `value ${index}`));

@@ -3,13 +3,11 @@ import { Client } from "../../../server/client/client.ts";
 import { changeFeed } from "../../../operator/etcd/change-feed.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 test("an archiver's watch on the first member to stop gets the writes that the others still acknowledge", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3 });
   const leader = await cluster.leader();
   const first = cluster.members.find((member) => member !== leader)!;
   const [writer, watcher] = [leader, first].map(({ clientUrl }) => new Client({ endpoints: [clientUrl] }));

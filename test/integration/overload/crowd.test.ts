@@ -1,10 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { Lease } from "../../../server/proto/gen/rpc_pb.js";
-import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { Agent, clientContext, LEASE_ID } from "./agent.ts";
@@ -27,15 +26,13 @@ async function startWithController() {
   const ca = await TestCA.make(tempFolder(), "good");
   const tls = { caFile: ca.caFile, ...(await ca.issue("member", ["127.0.0.1", "localhost"])) };
   const metricsUrl = `http://127.0.0.1:${String((await freePorts(1))[0])}`;
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("kvorum"),
     size: 1,
     tls,
     flags: [`--listen-metrics-urls=${metricsUrl}`],
     wrapper: () => reportedMemoryLimit(MEMORY_MIB),
   });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
   const member = cluster.member(0);
   await member.client.call(Lease.method.leaseGrant, { ID: LEASE_ID, TTL: 600n }, 60_000);
   const context = clientContext(tls);

@@ -5,10 +5,10 @@ import { fromBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import { MessageReader } from "../../../server/grpc/message-reader.ts";
 import { KV, Maintenance, Watch, WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/members/cluster.ts";
 import { GreedyHost, rawCall } from "../../support/network/greedy-host.ts";
 import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import {
   DEFERRABLE_LOADS,
   NON_DEFERRABLE_LOADS,
@@ -31,13 +31,11 @@ const MAX_GROWTH_MEGABYTES = 500;
 const OBSERVED_CPU_SECONDS = 10;
 
 async function startSmallMember(greedyAddress?: string) {
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("kvorum"),
     size: 1,
     wrapper: () => SMALL_MACHINE,
   });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
   const [member] = cluster.members;
   if (!member) throw new Error("the cluster has no member");
   const host = new GreedyHost(member.clientUrl, greedyAddress);

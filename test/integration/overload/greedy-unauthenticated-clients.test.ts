@@ -4,8 +4,8 @@ import { connect as connectTls } from "node:tls";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCA } from "../../support/tls/certificates.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";
 
@@ -20,14 +20,12 @@ const INCOMPLETE_HELLO = Buffer.concat([
 async function startSmallMember() {
   const ca = await TestCA.make(tempFolder(), "good");
   const tls = { caFile: ca.caFile, ...(await ca.issue("member", ["127.0.0.1", "localhost"])) };
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("kvorum"),
     size: 1,
     tls,
     wrapper: () => SMALL_MACHINE,
   });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
   return { member: cluster.member(0), tls };
 }
 

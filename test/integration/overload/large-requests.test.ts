@@ -9,8 +9,9 @@ import { KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { startProxy } from "../../conformance/proxy/running-proxy.ts";
 import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { GreedyHost, type RawCall, rawCall } from "../../support/network/greedy-host.ts";
 import { KEY, MEGABYTE } from "./greedy-clients.ts";
 import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
@@ -23,14 +24,12 @@ const PUT = rawCall(KV.method.put, { key: KEY, value: VALUE });
 const JSON_PUT = Buffer.from(JSON.stringify({ key: KEY.toString("base64"), value: VALUE.toString("base64") }));
 
 async function startMember(): Promise<ClusterMember> {
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary("kvorum"),
     size: 1,
     flags: FLAGS,
     wrapper: () => reportedMemoryLimit(512),
   });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
   return cluster.member(0);
 }
 

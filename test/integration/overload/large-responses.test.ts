@@ -1,8 +1,7 @@
 import { expect, test } from "vitest";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster } from "../../support/members/cluster.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";
 
 const KEYS = 10_000;
@@ -15,9 +14,7 @@ function keyOf(index: number): Buffer {
 
 test("a member with 256 MiB lists the keys of 100 MB of data, serves a 50 MB range, and explains why it rejects a 100 MB range", async () => {
   const binary = serverBinary("source-3.7");
-  const cluster = await Cluster.create({ binary, size: 1, wrapper: () => SMALL_MACHINE });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary, size: 1, wrapper: () => SMALL_MACHINE });
   const member = cluster.member(0);
   for (let first = 0; first < KEYS; first += 100) {
     const success = Array.from({ length: 100 }, (_, index) => {

@@ -1,26 +1,20 @@
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { expect, onTestFinished, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { expect, test } from "vitest";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { checkFigure } from "../../support/harness/check-figure.ts";
 
-async function startCluster(
-  electionTimeoutMs: number,
-  extraFlags: readonly string[] = [],
-  holdFile = "",
-): Promise<Cluster> {
+function startPausable(electionTimeoutMs: number, extraFlags: readonly string[] = [], holdFile = ""): Promise<Cluster> {
   const [node, ...args] = serverBinary("source").command;
   const pauseHook = `${pathToFileURL(join(import.meta.dirname, "../../support/members/pause-on-signal.mjs")).href}?hold=${encodeURIComponent(holdFile)}`;
   const binary = { name: "kvorum", isKvorum: true, command: [node, "--import", pauseHook, ...args] } as const;
   const flags = ["--heartbeat-interval=100", `--election-timeout=${String(electionTimeoutMs)}`, ...extraFlags];
-  const cluster = await Cluster.create({ binary, size: 3, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
-  return cluster;
+  return startCluster({ binary, size: 3, flags });
 }
 
 async function readStatus(member: ClusterMember) {
@@ -36,7 +30,7 @@ async function findLeader({ members }: Cluster): Promise<ClusterMember> {
 }
 
 test("a leader that pauses for less than an election timeout stays the leader, and responds afterwards", async () => {
-  const cluster = await startCluster(5000);
+  const cluster = await startPausable(5000);
   const leader = await findLeader(cluster);
   const { raftTerm } = await readStatus(leader);
   process.kill(leader.pid, "SIGUSR2");
@@ -46,7 +40,7 @@ test("a leader that pauses for less than an election timeout stays the leader, a
 
 test("the other members accept writes while a leader pauses for longer than an election timeout", async () => {
   const holdFile = join(tempFolder(), "paused");
-  const cluster = await startCluster(500, [], holdFile);
+  const cluster = await startPausable(500, [], holdFile);
   const leader = await findLeader(cluster);
   const other = cluster.members.find((member) => member !== leader);
   process.kill(leader.pid, "SIGUSR2");
@@ -69,7 +63,7 @@ test("the other members accept writes while a leader pauses for longer than an e
 });
 
 test("a member joins from a snapshot and can then be removed", async () => {
-  const cluster = await startCluster(1000, ["--snapshot-count=10", "--snapshot-catchup-entries=5"]);
+  const cluster = await startPausable(1000, ["--snapshot-count=10", "--snapshot-catchup-entries=5"]);
   const value = "x".repeat(500_000);
   for (let i = 0; i < 20; i++) await cluster.member(0).client.put(`key-${String(i)}`, value);
   const driver = new MembershipDriver(cluster);

@@ -4,8 +4,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { KV, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
 import { atEnd } from "../../support/harness/lifetime.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { callFrames, GREETING, postRequest, rawCall, type RawCall } from "../../support/network/greedy-host.ts";
 import { FRAME, frame } from "../../support/network/http2-frames.ts";
 import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
@@ -103,9 +104,7 @@ async function untilIdle(pid: number, periodMs: number): Promise<void> {
 /** Returns the peak of a member's anonymous memory under a load, in MiB. */
 async function peakMebibytes(threads: number, applyLoad: (member: ClusterMember) => Promise<void>): Promise<number> {
   const wrapper = (): readonly string[] => [...reportedMemoryLimit(512), `ETCD_IO_THREADS=${String(threads)}`];
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, wrapper });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, wrapper });
   const member = cluster.member(0);
   let peakBytes = 0;
   const sampler = setInterval(() => (peakBytes = Math.max(peakBytes, processMemory(member.pid).anonymous)), 20);

@@ -2,9 +2,9 @@ import { connect as connectHttp2 } from "node:http2";
 import { connect, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/members/cluster.ts";
 import { processMemory } from "../../support/processes/process-stats.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const KEYS = 32;
@@ -16,9 +16,7 @@ const ALL_KEYS_REQUEST = {
 };
 
 async function startFilledMember() {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1 });
   const [member] = cluster.members;
   if (!member) throw new Error("the cluster has no member");
   for (let index = 0; index < KEYS; index++) await member.client.put(`key-${String(index)}`, "x".repeat(MEBIBYTE));

@@ -12,10 +12,11 @@ import { Auth, Cluster as ClusterService, KV, Lease, Maintenance, Watch } from "
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import { TestCA } from "../../support/tls/certificates.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { TEST_SEED } from "../../support/harness/test-seed.ts";
 
@@ -29,9 +30,7 @@ async function auditedCluster(rules, { flags = [], size = 1, ...options } = {}) 
   const setRules = (next) => writeFileSync(policyFile, JSON.stringify({ limits, audit: { rules: next } }));
   setRules(rules);
   const allFlags = ["--policy-file", policyFile, "--bcrypt-cost=4", ...flags];
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size, flags: allFlags, ...options });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size, flags: allFlags, ...options });
   return { cluster, member: cluster.member(0), setRules };
 }
 

@@ -1,23 +1,21 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
-import { Cluster } from "../../support/members/cluster.ts";
+import type { Cluster } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { metricByLabel, PolicyVolume } from "../../support/kubernetes/policy-volume.ts";
 import { ANY_PORTS, runUntilExit } from "../../support/members/refused-start.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
-async function startCluster(volume: PolicyVolume, ...flags: readonly string[]): Promise<Cluster> {
+function startWithPolicy(volume: PolicyVolume, ...flags: readonly string[]): Promise<Cluster> {
   const binary = serverBinary("kvorum");
-  const cluster = await Cluster.create({ binary, size: 1, flags: [`--policy-file=${volume.path}`, ...flags] });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
-  return cluster;
+  return startCluster({ binary, size: 1, flags: [`--policy-file=${volume.path}`, ...flags] });
 }
 
 test("an invalid policy file stops the start before any data is written", () => {
@@ -30,7 +28,7 @@ test("an invalid policy file stops the start before any data is written", () => 
 
 test("a member follows its policy file, and keeps the previous policy while the file is wrong or missing", async () => {
   const volume = new PolicyVolume(tempFolder(), { limits: [{ prefix: "/a/", keys: 1 }] });
-  const member = (await startCluster(volume)).member(0);
+  const member = (await startWithPolicy(volume)).member(0);
   const errors = () => metricByLabel(member, "kvorum_policy_error", "error");
   await member.client.put("/a/1", "v");
   volume.write("limits:\n- prefix: /a/\n  key: 2\n");
@@ -60,7 +58,7 @@ test("a member follows its policy file, and keeps the previous policy while the 
 test("a member warns about a backslash and a lack of compaction, and keeps its policy while an editor empties the file", async () => {
   const text = "limits:\n- { prefix: /a/, keys: 0 }\n- prefix: /b/\\xff/\n";
   const volume = new PolicyVolume(tempFolder(), text);
-  const member = (await startCluster(volume)).member(0);
+  const member = (await startWithPolicy(volume)).member(0);
   writeFileSync(volume.path, "");
   await sleep(2000);
   await expect(member.client.put("/a/1", "v")).rejects.toThrow("quota exceeded");
@@ -71,7 +69,7 @@ test("a member warns about a backslash and a lack of compaction, and keeps its p
 test("the usage is the same after a lease expiry, a restart and a snapshot, also with value files", async () => {
   const volume = new PolicyVolume(tempFolder(), { limits: [{ eachUnder: "/", bytes: "1Mi" }] });
   const flags = ["--strict-reconfig-check=false", "--snapshot-count=5", "--snapshot-catchup-entries=1"];
-  const cluster = await startCluster(volume, ...flags, "--quota-backend-bytes=1500000");
+  const cluster = await startWithPolicy(volume, ...flags, "--quota-backend-bytes=1500000");
   const leader = cluster.member(0);
   const { ID: lease } = await leader.client.call(Lease.method.leaseGrant, { TTL: 1n });
   await leader.client.call(KV.method.put, { key: bytes("/a/leased"), lease });

@@ -1,14 +1,14 @@
-import { spawn } from "node:child_process";
 import { describe, expect, test } from "vitest";
 import { Client, Code, type ClientOptions, type RpcError } from "../../../server/client/client.ts";
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
 import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
-import { atEnd, forAll } from "../../support/harness/lifetime.ts";
+import { atEnd, forAll, withCleanups } from "../../support/harness/lifetime.ts";
 import { limitedMember } from "../../support/members/limited-member.ts";
 import { metricByLabel } from "../../support/kubernetes/policy-volume.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startProcess } from "../../support/processes/start-process.ts";
 
 // A debt of one large request outlasts any test at a byte per second, so no test depends on the speed of the machine.
 const LARGE = new Uint8Array(10_000);
@@ -236,20 +236,20 @@ describe.concurrent("rate limits", () => {
     ]);
   });
 
-  test("the gRPC proxy passes a refusal on, and does not forward the maintenance mark", async ({ onTestFinished }) => {
-    const { url, connect } = open();
-    const address = `127.0.0.1:${String((await freePorts(1))[0])}`;
-    const args = [
-      "grpc-proxy",
-      "start",
-      `--endpoints=${url}`,
-      `--listen-addr=${address}`,
-      `--advertise-client-url=${address}`,
-    ];
-    const proxy = spawn(serverBinary("kvorum").command[0], args, { stdio: "ignore" });
-    onTestFinished(() => void proxy.kill("SIGKILL"));
-    const { kv } = connect({ endpoints: [address], isMaintenance: true });
-    await kv.put({ key: bytes("/writes/proxy/key"), value: LARGE }, PATIENT);
-    expect(await refusal(kv.put({ key: bytes("/writes/proxy/key") }, PATIENT))).toContain('"/writes/proxy/"');
-  });
+  test("the gRPC proxy passes a refusal on, and does not forward the maintenance mark", () =>
+    withCleanups(async () => {
+      const { url, connect } = open();
+      const address = `127.0.0.1:${String((await freePorts(1))[0])}`;
+      const args = [
+        "grpc-proxy",
+        "start",
+        `--endpoints=${url}`,
+        `--listen-addr=${address}`,
+        `--advertise-client-url=${address}`,
+      ];
+      startProcess([...serverBinary("kvorum").command, ...args]);
+      const { kv } = connect({ endpoints: [address], isMaintenance: true });
+      await kv.put({ key: bytes("/writes/proxy/key"), value: LARGE }, PATIENT);
+      expect(await refusal(kv.put({ key: bytes("/writes/proxy/key") }, PATIENT))).toContain('"/writes/proxy/"');
+    }));
 });

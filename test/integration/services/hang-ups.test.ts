@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
 import { seededRandom } from "../../../server/base/prng.ts";
-import { startKvorum } from "../../support/members/etcd-binaries.ts";
 import { openFiles } from "../../support/processes/open-files.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startKvorum } from "../../support/members/start-members.ts";
 import { sendAndDisconnect, exchanges } from "./truncated-exchanges.ts";
 
 /**
@@ -29,8 +29,8 @@ async function metrics(endpoint: string): Promise<ReadonlyMap<string, number>> {
 }
 
 test("a client can disconnect after any byte without crashing the member or leaking resources", async () => {
-  const { endpoint, peerUrl, pid } = await startKvorum(tempFolder());
-  const ports = { client: Number(new URL(endpoint).port), peer: Number(new URL(peerUrl).port) };
+  const { clientUrl, peerUrl, pid } = await startKvorum(tempFolder());
+  const ports = { client: Number(new URL(clientUrl).port), peer: Number(new URL(peerUrl).port) };
   const random = seededRandom(SEED);
   const countOpenFiles = (): number => openFiles(pid).filter((file) => !INTERNAL_FILE.test(file)).length;
   const filesBefore = countOpenFiles();
@@ -51,7 +51,7 @@ test("a client can disconnect after any byte without crashing the member or leak
   console.log(`${String(truncations.length)} connections cut`);
   await expect
     .poll(async () => {
-      const current = await metrics(endpoint);
+      const current = await metrics(clientUrl);
       return Object.fromEntries(Object.keys(IDLE_METRICS).map((name) => [name, current.get(name)]));
     })
     .toEqual(IDLE_METRICS);

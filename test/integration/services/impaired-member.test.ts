@@ -7,8 +7,8 @@ import { Health, HealthCheckResponse_ServingStatus as ServingStatus } from "../.
 import { WatchRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { checkFigure } from "../../support/harness/check-figure.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 const WAIT = { timeout: 30_000, interval: 50 };
 const GO_CLIENT = { "client-api-version": "3.7" };
@@ -24,9 +24,7 @@ async function openWatch(client: Client, metadata = {}) {
 }
 
 test("a member without peers reports its impairment and sends clients away, until the peers return", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 3 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 3 });
   const leader = await cluster.leader();
   const member = cluster.members.find((candidate) => candidate !== leader)!;
   const peers = cluster.members.filter((candidate) => candidate !== member);

@@ -4,10 +4,10 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 
@@ -16,9 +16,7 @@ const withThreads = () => ["env", "ETCD_IO_THREADS=2"];
 test("a member with I/O threads serves gRPC and HTTP under mutual TLS, reports each thread, and exits cleanly", async () => {
   const ca = await TestCA.make(tempFolder(), "ca");
   const tls = { caFile: ca.caFile, ...(await ca.issue("root", ["127.0.0.1", "localhost"])) };
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, tls, wrapper: withThreads });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, wrapper: withThreads });
   const member = cluster.member(0);
   const curl = async (path, ...args) => {
     const files = ["--cacert", tls.caFile, "--cert", tls.certFile, "--key", tls.keyFile];
@@ -54,9 +52,7 @@ test("the probes fail while an I/O thread is stuck in a read, but not for a shor
   const crl = readFileSync(crlFile);
   const probes = `http://127.0.0.1:${String((await freePorts(1))[0])}`;
   const flags = [`--client-crl-file=${crlFile}`, `--listen-metrics-urls=${probes}`];
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, tls, flags, wrapper: withThreads });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, flags, wrapper: withThreads });
   const probe = async (path: string) => {
     const response = await fetch(probes + path);
     return { status: response.status, text: await response.text() };

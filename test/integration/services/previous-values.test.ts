@@ -4,14 +4,14 @@ import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startKvorum } from "../../support/members/etcd-binaries.ts";
+import { startKvorum } from "../../support/members/start-members.ts";
 
 const key = bytes("key");
 
 /** Starts a member that has the key, and returns the means to write and watch it on separate connections. */
 async function memberWithKey() {
-  const { endpoint } = await startKvorum(tempFolder());
-  const [writer, reader] = [new Client({ endpoints: [endpoint] }), new Client({ endpoints: [endpoint] })];
+  const { clientUrl } = await startKvorum(tempFolder());
+  const [writer, reader] = [new Client({ endpoints: [clientUrl] }), new Client({ endpoints: [clientUrl] })];
   atEnd(() => [writer, reader].map((client) => client.close()));
   await writer.kv.put({ key, value: bytes("first") });
   const watch = async (watchers: number, startRevision = 0n) => {

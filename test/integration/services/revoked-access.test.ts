@@ -7,8 +7,8 @@ import { Permission_Type as PermissionType } from "../../../server/proto/gen/aut
 import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { startProxy } from "../../conformance/proxy/running-proxy.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 
 const DENIED = "etcdserver: permission denied";
 const CANCELED: unknown = expect.stringMatching(`^canceled: .*${DENIED}$`);
@@ -23,8 +23,7 @@ function connect(endpoint: string, name?: string): Client {
 
 /** Starts a member with signed tokens. Alice and Bob each have a role of their name, for `a/` and `b/`. */
 async function startMember({ tokenTtl = "5m", isEnabled = true } = {}) {
-  const cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 1 });
-  onTestFinished(() => cluster.destroy());
+  const cluster = await createCluster({ binary: serverBinary("source-3.7"), size: 1 });
   const [member, keyFile] = [cluster.member(0), join(cluster.folder, "token.key")];
   writeFileSync(keyFile, "a key for the test's tokens, of 32 bytes or more");
   member.start("--bcrypt-cost=4", `--auth-token=jwt,sign-method=HS256,priv-key=${keyFile},ttl=${tokenTtl}`);

@@ -1,11 +1,10 @@
-import { expect, onTestFinished, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import { expect, test } from "vitest";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 async function startMember(...flags: string[]): Promise<ClusterMember> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, flags });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 1, flags });
   return cluster.member(0);
 }
 

@@ -5,8 +5,8 @@ import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 
@@ -29,9 +29,7 @@ test.each([0, 2])("a member with %i I/O threads keeps sockets alive, and logs no
   const metricsUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`;
   const flags = [`--listen-metrics-urls=${metricsUrl}`];
   const wrapper = (): readonly string[] => ["env", `ETCD_IO_THREADS=${threads}`];
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, tls, flags, wrapper });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, flags, wrapper });
   const member = cluster.member(0);
 
   for (const url of [member.clientUrl, member.peerUrl, metricsUrl]) {

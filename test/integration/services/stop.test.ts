@@ -4,17 +4,15 @@ import { connect } from "node:http2";
 import { createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 
 const PUT = JSON.stringify({ key: btoa("k"), value: btoa("v") });
 const WATCH = JSON.stringify({ create_request: { key: btoa("quiet") } });
 
-async function start(flags, size = 1, wrapper?) {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size, flags, wrapper });
-  onTestFinished(() => cluster.destroy());
-  return cluster;
+function start(flags, size = 1, wrapper?) {
+  return createCluster({ binary: serverBinary("kvorum"), size, flags, wrapper });
 }
 
 async function responseOf(outgoing) {

@@ -4,17 +4,15 @@ import type { MessageInitShape } from "@bufbuild/protobuf";
 import { startProxy } from "../../conformance/proxy/running-proxy.ts";
 import { bytes, details, EtcdClient } from "../../support/clients/etcd-client.ts";
 import { atEnd, forAll } from "../../support/harness/lifetime.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 
 const TOO_DEEP = "etcdserver: too many operations in txn request (transactions may be nested 150 deep)";
 
 const member = forAll(async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source-3.7"), size: 1, flags: ["--max-txn-ops=2000"] });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source-3.7"), size: 1, flags: ["--max-txn-ops=2000"] });
   return cluster.member(0);
 });
 

@@ -9,8 +9,8 @@ import {
   WatchRequestSchema,
   type WatchRequest,
 } from "../../../server/proto/gen/rpc_pb.js";
-import { startKvorum } from "../../support/members/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startKvorum } from "../../support/members/start-members.ts";
 
 /** Far more requests than a member reads from a client that does not read its responses. */
 const REQUESTS = 1_000_000;
@@ -29,8 +29,8 @@ async function metric(endpoint: string, name: string): Promise<number> {
 }
 
 test("stops reading from a watch client that requests progress but reads no responses", async () => {
-  const { endpoint } = await startKvorum(tempFolder());
-  const session = connect(endpoint);
+  const { clientUrl } = await startKvorum(tempFolder());
+  const session = connect(clientUrl);
   onTestFinished(() => session.destroy());
   session.on("error", () => undefined);
   const path = "/etcdserverpb.Watch/Watch";
@@ -45,15 +45,15 @@ test("stops reading from a watch client that requests progress but reads no resp
   while (current !== previous) {
     previous = current;
     await new Promise((resolve) => setTimeout(resolve, 1000));
-    current = await metric(endpoint, received);
+    current = await metric(clientUrl, received);
   }
   expect(current).toBeGreaterThan(1000);
   expect(current).toBeLessThan(MAX_REQUESTS_READ);
 });
 
 test("stops reading from a WebSocket client that sends pings but reads no responses", async () => {
-  const { endpoint } = await startKvorum(tempFolder());
-  const socket = connectSocket(Number(new URL(endpoint).port), "127.0.0.1").on("error", () => undefined);
+  const { clientUrl } = await startKvorum(tempFolder());
+  const socket = connectSocket(Number(new URL(clientUrl).port), "127.0.0.1").on("error", () => undefined);
   onTestFinished(() => void socket.destroy());
   const upgrade = ["Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Version: 13", "Sec-WebSocket-Key: a"];
   socket.write(["GET /v3/watch HTTP/1.1", "Host: a", ...upgrade, "", ""].join("\r\n"));
@@ -69,5 +69,5 @@ test("stops reading from a WebSocket client that sends pings but reads no respon
     unsentBytes = socket.writableLength;
   }
   expect(unsentBytes).toBeGreaterThan(100 * pings.length);
-  expect((await fetch(`${endpoint}/health`)).status).toBe(200);
+  expect((await fetch(`${clientUrl}/health`)).status).toBe(200);
 });

@@ -1,17 +1,15 @@
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { takeBackup } from "../../../operator/backup/operations/take-backup.ts";
 import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { testJobDependencies } from "../../support/backup/test-job-dependencies.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 test("a verified backup can be taken from a learner whose voters are down", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1 });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 1 });
   await cluster.member(0).client.put("key", "value");
   await new MembershipDriver(cluster).addLearner();
   const { client, clientUrl, peerUrl } = cluster.member(1);

@@ -4,16 +4,13 @@ import { expect, test } from "vitest";
 import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 import { localKeys } from "./sites.ts";
 
 test("the advice for a standby's only survivor keeps the writes that only its WAL has", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1 });
   const primary = cluster.member(0);
   const server = await cluster.add(async (peerUrl) => {
     await primary.client.call(Membership.method.addStandby, { peerUrls: [peerUrl] });

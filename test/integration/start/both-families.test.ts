@@ -2,10 +2,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 
 const HAS_IPV6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
@@ -13,8 +12,7 @@ const HAS_IPV6 = Object.values(networkInterfaces()).some((all) => all?.some(({ a
 const HOSTS = HAS_IPV6 ? ["127.0.0.1", "[::1]"] : ["127.0.0.1"];
 
 test("0.0.0.0 serves IPv6 too, unless another URL has its port, and IPv4 callers keep their form", async () => {
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1 });
-  atEnd(() => cluster.destroy());
+  const cluster = await createCluster({ binary: serverBinary("kvorum"), size: 1 });
   const member = cluster.member(0);
   const [client, peer] = [member.clientUrl, member.peerUrl].map((url) => new URL(url).port);
   const [metrics, split] = await freePorts(2);

@@ -1,15 +1,14 @@
 import { cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Cluster as Members } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { createCluster } from "../../support/members/start-members.ts";
 
-async function createCluster(size: number, flags: readonly string[] = []): Promise<Cluster> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size, flags });
-  onTestFinished(() => cluster.destroy());
-  return cluster;
+function clusterOf(size: number, flags: readonly string[] = []): Promise<Cluster> {
+  return createCluster({ binary: serverBinary("source"), size, flags });
 }
 
 /** Copies the data directory while the member is paused, like a volume snapshot. */
@@ -33,7 +32,7 @@ function recordedPeerIndexes({ dataDir }: ClusterMember): readonly number[] {
 }
 
 test("a member restored from an older copy of its data directory does not help elect a leader that lacks an acknowledged write", async () => {
-  const cluster = await createCluster(3);
+  const cluster = await clusterOf(3);
   await cluster.start();
   const [upToDate, copied, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
@@ -61,7 +60,7 @@ test("a member restored from an older copy of its data directory does not help e
 
 test("a member restored from an older copy does not wait for a voter that has since been removed", async () => {
   // Without a flush, the other member learns of the removal again only while it replays its log.
-  const cluster = await createCluster(3, ["--strict-reconfig-check=false", "--backend-batch-interval=10s"]);
+  const cluster = await clusterOf(3, ["--strict-reconfig-check=false", "--backend-batch-interval=10s"]);
   await cluster.start();
   const [upToDate, copied, removed] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
@@ -84,7 +83,7 @@ test("a member restored from an older copy does not wait for a voter that has si
 });
 
 test("--force-new-cluster on an older copy is rejected while a member that joined later is running", async () => {
-  const cluster = await createCluster(2, ["--strict-reconfig-check=false"]);
+  const cluster = await clusterOf(2, ["--strict-reconfig-check=false"]);
   await cluster.start();
   const [copied, former] = cluster.members as [ClusterMember, ClusterMember];
   const backup = join(cluster.folder, "backup");
@@ -104,11 +103,11 @@ test("--force-new-cluster on an older copy is rejected while a member that joine
 });
 
 test("the leader ignores a copy that runs alongside the original member", async () => {
-  const cluster = await createCluster(2);
+  const cluster = await clusterOf(2);
   await cluster.start();
   const leader = await cluster.leader();
   const original = cluster.members.find((member) => member !== leader)!;
-  const duplicate = (await createCluster(1)).member(0);
+  const duplicate = (await clusterOf(1)).member(0);
   await copy(original, duplicate.dataDir);
   duplicate.start();
   await duplicate.logged("its data directory is a copy");
@@ -119,7 +118,7 @@ test("the leader ignores a copy that runs alongside the original member", async 
 });
 
 test("a member catches up from an older copy, from an empty data directory, and from the older copy again", async () => {
-  const cluster = await createCluster(3);
+  const cluster = await clusterOf(3);
   await cluster.start();
   const leader = await cluster.leader();
   const follower = cluster.members.find((member) => member !== leader)!;
@@ -148,7 +147,7 @@ test("a member catches up from an older copy, from an empty data directory, and 
 test("a member with newer data stays apart from older copies that have reused its term, also after it has compacted its log", async () => {
   // With this timeout, each start has one election, so both histories get the same term.
   const flags = ["--snapshot-count=20", "--snapshot-catchup-entries=0", "--election-timeout=5000"];
-  const cluster = await createCluster(3, flags);
+  const cluster = await clusterOf(3, flags);
   await cluster.start();
   const [first, second, newer] = cluster.members;
   await Promise.all(cluster.members.map((member) => member.kill()));

@@ -2,12 +2,12 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Cluster } from "../../support/members/cluster.ts";
-import { startKvorum } from "../../support/members/etcd-binaries.ts";
 import { bytes, EtcdClient } from "../../support/clients/etcd-client.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/members/refused-start.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startKvorum } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** Returns a folder's contents without LevelDB's own files, which LevelDB rewrites whenever it is opened. */
@@ -30,7 +30,7 @@ async function createDataAndWalDirs(folder: string, name: string) {
 
 async function put(dataDir: string, walFlag: string, key: string): Promise<void> {
   const member = await startKvorum(dataDir, walFlag);
-  const client = new EtcdClient(member.endpoint);
+  const client = new EtcdClient(member.clientUrl);
   await client.put(key, "value");
   client.close();
   await member.stop();
@@ -38,7 +38,7 @@ async function put(dataDir: string, walFlag: string, key: string): Promise<void>
 
 async function readKeys(dataDir: string, ...flags: string[]): Promise<readonly string[]> {
   const member = await startKvorum(dataDir, ...flags);
-  const client = new EtcdClient(member.endpoint);
+  const client = new EtcdClient(member.clientUrl);
   const { kvs } = await client.range({ key: bytes("\0"), rangeEnd: bytes("\0") });
   client.close();
   await member.stop();

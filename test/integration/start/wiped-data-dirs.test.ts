@@ -1,18 +1,17 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
 import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 /**
  * Starts a cluster and waits until every member has stored the key "old" and has recorded which WALs its peers have.
  */
-async function startCluster(size: number): Promise<Cluster> {
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
+async function startWithKey(size: number): Promise<Cluster> {
+  const cluster = await startCluster({ binary: serverBinary("source"), size });
   await cluster.member(0).client.put("old", "");
   await expectKeys(cluster.members, ["old"]);
   if (size > 1)
@@ -55,7 +54,7 @@ async function expectKeys(members: readonly ClusterMember[], keys: readonly stri
 }
 
 test("an initial member with an empty disk never serves alongside its cluster: if it starts first, it exits when its peers return", async () => {
-  const cluster = await startCluster(1);
+  const cluster = await startWithKey(1);
   const driver = new MembershipDriver(cluster);
   for (let i = 0; i < 2; i++) await driver.promote(await driver.addLearner());
   const [initialMember, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
@@ -77,7 +76,7 @@ test("an initial member with an empty disk never serves alongside its cluster: i
 });
 
 test("a member with an empty disk does not help elect a leader that lacks an acknowledged write", async () => {
-  const cluster = await startCluster(3);
+  const cluster = await startWithKey(3);
   const [wiped, upToDate, lagging] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   await lagging.kill();
   await expect.poll(() => upToDate.client.put("acknowledged", "", 10_000)).toBeDefined();
@@ -94,7 +93,7 @@ test("a member with an empty disk does not help elect a leader that lacks an ack
 });
 
 test("the last member with the data keeps it and stays out of the new cluster that its wiped peers bootstrap", async () => {
-  const cluster = await startCluster(3);
+  const cluster = await startWithKey(3);
   for (const member of cluster.members) await member.kill();
   const [first, second, last] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   for (const member of [first, second]) wipe(member);
@@ -115,7 +114,7 @@ test("the last member with the data keeps it and stays out of the new cluster th
 test.each([2, 3])(
   "one of %d members rejoins after losing its disk, once the others do not depend on its lost data",
   async (size) => {
-    const cluster = await startCluster(size);
+    const cluster = await startWithKey(size);
     const [wiped, ...others] = cluster.members as [ClusterMember, ...ClusterMember[]];
     await wiped.kill();
     wipe(wiped);

@@ -8,9 +8,8 @@ import type { JobErrorCode } from "../../../operator/types/jobs/job-error-code.t
 import type { StoredBackup } from "../../../operator/plan/backup/backup-status.ts";
 import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
-import { Cluster, ClusterMember } from "../../support/members/cluster.ts";
+import { Cluster, ClusterMember, freeAddresses } from "../../support/members/cluster.ts";
 import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
 import { goldenPath } from "../../support/harness/golden.ts";
 import {
   operatorTool,
@@ -283,23 +282,8 @@ function isSameState(a: VisibleState, b: VisibleState): boolean {
 
 /** Starts one member on an existing data directory. */
 async function startMember(server: ServerBinary, dataDir: string): Promise<ClusterMember> {
-  const [clientPort = 0, peerPort = 0] = await freePorts(2);
-  const clientUrl = `http://127.0.0.1:${String(clientPort)}`;
-  const peerUrl = `http://127.0.0.1:${String(peerPort)}`;
-  const flags = [
-    ["--name", "y-0", "--data-dir", dataDir, "--initial-cluster", `y-0=${peerUrl}`],
-    ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
-    ["--listen-peer-urls", peerUrl, "--initial-advertise-peer-urls", peerUrl],
-    FLAGS,
-  ].flat();
-  const member = new ClusterMember({
-    name: "y-0",
-    folder: freshFolder("server"),
-    clientUrl,
-    peerUrl,
-    listenPeerUrl: peerUrl,
-    command: [...server.command, ...flags],
-  });
+  const options = { folder: freshFolder("server"), dataDir, server: server.command, flags: FLAGS };
+  const member = ClusterMember.withEtcdFlags({ ...(await freeAddresses("y-0")), ...options });
   member.start();
   await member.ready(120_000);
   return member;
@@ -314,8 +298,7 @@ async function withServer<T>(
   try {
     return await use(member.client);
   } finally {
-    await member.kill();
-    member.client.close();
+    await member.discard();
   }
 }
 

@@ -28,7 +28,7 @@ export class ElectedController {
 
   /** Waits until the controller leads. If it has exited, this method first restarts it, as a kubelet would. */
   async lead(): Promise<void> {
-    if (!this.#program.isStillRunning) await this.#program.restart();
+    if (!this.#program.isRunning) this.#program.start();
     this.#holder = await this.#nextRenewal();
     if (this.#holder === undefined) throw new Error(`${this.name} exited before it became the leader`);
   }
@@ -44,7 +44,7 @@ export class ElectedController {
     const { holder } = await waitUntil(
       `${this.name} renews its Lease`,
       async () => {
-        if (!this.#program.isStillRunning) return { holder: undefined };
+        if (!this.#program.isRunning) return { holder: undefined };
         const { spec } = await this.#api.call<Lease>("GET", `${LEASES}/${this.name}`);
         return Date.parse(spec.renewTime ?? "") > sinceMs ? { holder: spec.holderIdentity } : undefined;
       },

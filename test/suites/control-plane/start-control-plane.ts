@@ -109,17 +109,18 @@ export async function startControlPlane(options: ControlPlaneOptions): Promise<C
 
 /** Replaces the API server's process, and resolves once the new one is ready. */
 export async function restartApiServer({ api, apiServer }: ControlPlane): Promise<void> {
-  await apiServer.restart();
+  await apiServer.stop();
+  apiServer.start();
   await waitUntilReady(api, apiServer);
 }
 
 async function waitUntilReady(api: KubeApi, apiServer: ControlPlaneProgram): Promise<void> {
   const result = await waitUntil(
     "the API server is ready",
-    async () => (apiServer.isStillRunning ? await api.text("GET", "/readyz") : "ended"),
+    async () => (apiServer.isRunning ? await api.text("GET", "/readyz") : "ended"),
     { timeoutMs: START_TIMEOUT_MS, everyMs: 250 },
   );
-  if (result === "ended") throw new Error(`the API server exited:\n${apiServer.log.split("\n").slice(-20).join("\n")}`);
+  if (result === "ended") throw new Error(`the API server exited:\n${apiServer.lastLog(20)}`);
 }
 
 function apiServerFlags(

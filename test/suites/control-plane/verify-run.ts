@@ -27,8 +27,8 @@ export async function verifyRun(verdicts: Verdicts, run: Run): Promise<void> {
 }
 
 /** Checks that a program is still the process that was started. */
-export function verifyNoRestart(verdicts: Verdicts, { name, pid, isStillRunning }: ControlPlaneProgram): void {
-  verdicts.check(isStillRunning, `${name} ran without a restart, process ${String(pid)}`);
+export function verifyNoRestart(verdicts: Verdicts, { name, isRunning }: ControlPlaneProgram): void {
+  verdicts.check(isRunning, `${name} ran without a restart`);
 }
 
 /** Checks that a member, which requires client certificates, rejects a client that has none. */

@@ -7,16 +7,7 @@ import { Auth, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { storedState, type StoredState } from "../../support/clients/stored-state.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
-import {
-  convertBack,
-  copyOf,
-  discard,
-  finalState,
-  memberSites,
-  startAt,
-  withFault,
-  type MemberSite,
-} from "./member-site.ts";
+import { convertBack, copyOf, finalState, memberSites, startAt, withFault, type MemberSite } from "./member-site.ts";
 
 const FLAGS = ["--heartbeat-interval=10", "--election-timeout=100", "--snapshot-count=20"];
 const FAULT_MESSAGE = "the fault has struck";
@@ -89,7 +80,7 @@ async function prepare(site: MemberSite, folder: string, { to }: Trial): Promise
     for (let i = 0; i < 50; i++)
       await member.client.put(`${name}/${String(i % 40)}`, String(i).repeat(i % 2 === 0 ? 40_000 : 1));
     state = await storedState(member.client);
-    await discard(member);
+    await member.discard();
   }
   return must(state);
 }
@@ -117,7 +108,7 @@ async function interrupt(
     await member.logged(CONVERTED_MESSAGE).catch((error: unknown) => {
       if (member.isRunning) throw error;
     });
-    await discard(member);
+    await member.discard();
     const parts = readFileSync(logPath, "utf8").split(CONVERTED_MESSAGE);
     [output, isConverted] = [must(parts[0]), parts.length > 1];
   }

@@ -8,16 +8,7 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import {
-  checkDataDir,
-  convertBack,
-  copyOf,
-  discard,
-  finalState,
-  memberSites,
-  startAt,
-  type MemberSite,
-} from "./member-site.ts";
+import { checkDataDir, convertBack, copyOf, finalState, memberSites, startAt, type MemberSite } from "./member-site.ts";
 import { mixedWrites } from "./mixed-writes.ts";
 
 const SNAPSHOT_COUNT = 200;
@@ -98,7 +89,7 @@ async function runAndKill(trial: Trial, moment: (typeof MOMENTS)[number]): Promi
     if (moment === "after --check-data-dir") await checkDataDir(must(sites[0]), join(folder, "m0"));
     await sleep(100 + random.below(1000));
     if (moment === "receiving" || moment === "installing") {
-      await discard(must(members.pop()));
+      await must(members.pop()).discard();
       await waitForCompactedLog(must(others[0]));
       const database = join(folder, "m0/data/member/snap/db");
       const killAtRename = [
@@ -145,6 +136,6 @@ async function restartCopies(
   try {
     return { state: await finalState(member), member };
   } finally {
-    await discard(other);
+    await other.discard();
   }
 }

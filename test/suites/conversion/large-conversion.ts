@@ -6,7 +6,7 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
-import { convertBack, discard, memberSites, startAt } from "./member-site.ts";
+import { convertBack, memberSites, startAt } from "./member-site.ts";
 
 const VALUE_BYTES = 6000;
 const KEYS = 333_400;
@@ -83,6 +83,6 @@ async function fill({ client }: ClusterMember): Promise<void> {
 async function hashAndStop(member: ClusterMember): Promise<string> {
   const { hash, header } = await member.client.hashKv(0n, 300_000);
   await member.stop();
-  await discard(member);
+  await member.discard();
   return `${String(hash)} at revision ${String(header?.revision)}`;
 }

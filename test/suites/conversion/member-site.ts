@@ -4,49 +4,27 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { storedState, type StoredState } from "../../support/clients/stored-state.ts";
-import { ClusterMember } from "../../support/members/cluster.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
+import { ClusterMember, freeAddresses, type MemberAddresses } from "../../support/members/cluster.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
 /** The name and the URLs of a member, which stay the same for every server and every copy of its files. */
-export interface MemberSite {
-  readonly name: string;
-  readonly clientUrl: string;
-  readonly peerUrl: string;
+export interface MemberSite extends MemberAddresses {
+  readonly initialCluster: readonly MemberAddresses[];
   readonly flags: readonly string[];
 }
 
 /** Returns the sites of a new cluster. */
 export async function memberSites(count: number, flags: readonly string[]): Promise<readonly MemberSite[]> {
-  const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${String(port)}`);
-  const sites = Array.from({ length: count }, (_, i) => ({
-    name: `m${String(i)}`,
-    clientUrl: urls[2 * i] ?? "",
-    peerUrl: urls[2 * i + 1] ?? "",
-  }));
-  const cluster = `--initial-cluster=${sites.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")}`;
-  return sites.map((site) => ({ ...site, flags: [cluster, ...flags] }));
+  const initialCluster = await Promise.all(Array.from({ length: count }, (_, i) => freeAddresses(`m${String(i)}`)));
+  return initialCluster.map((addresses) => ({ ...addresses, initialCluster, flags }));
 }
 
 /** Starts a server on the files in `folder`, which has the data directory, a separate WAL and the log. */
 export function startAt(site: MemberSite, folder: string, server: readonly string[]): ClusterMember {
-  const { name, clientUrl, peerUrl, flags } = site;
-  const urls = [
-    `--listen-client-urls=${clientUrl}`,
-    `--advertise-client-urls=${clientUrl}`,
-    `--listen-peer-urls=${peerUrl}`,
-    `--initial-advertise-peer-urls=${peerUrl}`,
-  ];
-  const command = [...server, `--name=${name}`, ...pathFlags(folder), ...urls, ...flags];
-  const member = new ClusterMember({ name, folder, clientUrl, peerUrl, listenPeerUrl: peerUrl, command });
+  const flags = [`--wal-dir=${join(folder, "wal")}`, ...site.flags];
+  const member = ClusterMember.withEtcdFlags({ ...site, folder, server, flags });
   member.start();
   return member;
-}
-
-/** Kills a member and closes its client. */
-export async function discard(member: ClusterMember): Promise<void> {
-  await member.kill();
-  member.client.close();
 }
 
 /** Returns the state that a member serves once it is ready, and then kills it. */
@@ -55,7 +33,7 @@ export async function finalState(member: ClusterMember): Promise<StoredState> {
     await member.ready();
     return await waitUntil(`${member.name} serves its state`, () => storedState(member.client));
   } finally {
-    await discard(member);
+    await member.discard();
   }
 }
 

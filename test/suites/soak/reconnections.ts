@@ -39,7 +39,7 @@ async function run(context: SoakContext): Promise<void> {
   const tls = { ca: readFileSync(files.caFile), cert: readFileSync(files.certFile), key: readFileSync(files.keyFile) };
   const steady = await Promise.all(proxies.map(({ name, url }) => SteadyClient.start(name, { endpoints: [url], tls })));
   const work = async (): Promise<number> => Math.max(...(await Promise.all(steady.map((client) => client.work()))));
-  const measured = [archiver, ...proxies].map((program) => ({ ...program, samples: [] as ProcessSample[] }));
+  const measured = [archiver, ...proxies].map(({ name, pid }) => ({ name, pid, samples: [] as ProcessSample[] }));
   let visits = 0;
   const rounds = await repeatRounds({ durationMs, minRounds: MIN_ROUNDS }, async () => {
     for (let cut = 0; cut < CUTS_PER_ROUND; cut++) {

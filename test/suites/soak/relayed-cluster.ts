@@ -3,12 +3,13 @@ import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { TcpProxy } from "../../support/network/tcp-proxy.ts";
+import type { LoggedProcess } from "../../support/processes/logged-process.ts";
 import type { ShortLivedCredentials } from "./short-lived-credentials.ts";
 import type { SoakContext } from "./soak-part.ts";
-import { startSourceProgram, type SourceProgram } from "./source-program.ts";
+import { startSourceProgram } from "./source-program.ts";
 
 /** A running proxy, and the URL at which clients reach it. */
-export interface SoakProxy extends SourceProgram {
+export interface SoakProxy extends LoggedProcess {
   readonly url: string;
 }
 
@@ -61,7 +62,7 @@ export class RelayedCluster {
     const flags = ["--listen-addr", address, "--endpoints", this.endpoints.join()];
     const args = [name, "start", ...flags, ...(name === "gateway" ? [] : grpcFlags)];
     const readyText = name === "gateway" ? "ready to proxy client requests" : "started gRPC proxy";
-    return { ...(await startSourceProgram(this.#context, { name, program: "etcd", args, readyText })), url };
+    return Object.assign(await startSourceProgram(this.#context, { name, program: "etcd", args, readyText }), { url });
   }
 
   async #startRelay(port: number): Promise<number> {

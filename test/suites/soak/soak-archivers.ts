@@ -13,10 +13,11 @@ import { fakeSts } from "../../support/backup/fake-sts.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { TestCA, type CertificateFiles } from "../../support/tls/certificates.ts";
+import type { LoggedProcess } from "../../support/processes/logged-process.ts";
 import type { RelayedCluster } from "./relayed-cluster.ts";
 import { isUnexpired } from "./short-lived-credentials.ts";
 import { PATIENT, type SoakContext } from "./soak-part.ts";
-import { startSourceProgram, type SourceProgram } from "./source-program.ts";
+import { startSourceProgram } from "./source-program.ts";
 
 /** The lifetime of the access keys and access tokens that a store accepts. */
 const ACCESS_SECONDS = 15;
@@ -24,7 +25,7 @@ const ACCESS_SECONDS = 15;
 const READER_KEY = "reader";
 
 /** An archiver process whose store accepts only temporary credentials. */
-export interface SoakArchiver extends SourceProgram {
+export interface SoakArchiver extends LoggedProcess {
   /** Waits until the store holds the revision. Throws if the archive has a gap. */
   archived(revision: number): Promise<void>;
 }
@@ -69,7 +70,7 @@ export async function startArchiver(
     const gap = lastGap(catalog);
     if (gap) throw new Error(`the archive lacks revisions ${String(gap.first)} to ${String(gap.last)}`);
   };
-  return { ...program, archived };
+  return Object.assign(program, { archived });
 }
 
 async function readClusterId({ endpoints, credentials }: RelayedCluster): Promise<string> {

@@ -1,10 +1,7 @@
-import { spawn, type ChildProcess } from "node:child_process";
-import { once } from "node:events";
-import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { LoggedProcess } from "../../support/processes/logged-process.ts";
 import { probeOption } from "./process-sample.ts";
 import type { SoakContext } from "./soak-part.ts";
 
@@ -20,40 +17,17 @@ export interface SourceCommand {
   readonly variables?: Readonly<Record<string, string>>;
 }
 
-/** A process that `sampleProcess` can measure. */
-export interface SourceProgram {
-  readonly name: string;
-  readonly pid: number;
-  lastLog(): string;
-}
-
-const running = new Set<ChildProcess>();
-process.on("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
-
 /** Runs a command from source until the part ends. It inherits no variables, so it finds no credentials of this machine. */
 export async function startSourceProgram(
   { folder, plantOptions }: SoakContext,
   { name, program, args, readyText, variables }: SourceCommand,
-): Promise<SourceProgram> {
-  const logPath = join(folder, `${name}.log`);
-  const log = openSync(logPath, "a");
+): Promise<LoggedProcess> {
   const nodeArgs = ["--no-warnings", probeOption(folder), ...plantOptions, join(repositoryRoot, MAINS[program])];
   const env = { HOME: folder, AWS_EC2_METADATA_DISABLED: "true", ...variables };
-  const child = spawn(process.execPath, [...nodeArgs, ...args], { stdio: ["ignore", log, log], env });
-  closeSync(log);
-  running.add(child);
-  const exited = once(child, "exit").then(() => running.delete(child));
-  atEnd(() => child.kill("SIGKILL") && exited);
-  const readLog = (): string => readFileSync(logPath, "utf8");
-  const lastLog = (): string => readLog().trimEnd().split("\n").slice(-10).join("\n");
-  const hasSettled = (): boolean => !running.has(child) || readLog().includes(readyText);
-  await waitUntil(`${name} is ready`, () => hasSettled() || undefined, { timeoutMs: 180_000 }).catch(
-    (cause: unknown) => {
-      throw new Error(`${name} has logged:\n${lastLog()}`, { cause });
-    },
-  );
-  if (!running.has(child)) throw new Error(`${name} exited:\n${lastLog()}`);
-  return { name, pid: child.pid ?? 0, lastLog };
+  const command = [process.execPath, ...nodeArgs, ...args];
+  const started = new LoggedProcess({ name, command, logPath: join(folder, `${name}.log`), env });
+  atEnd(() => started.kill());
+  started.start();
+  await started.logged(readyText, 180_000);
+  return started;
 }

@@ -3,10 +3,10 @@ import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { needsOperator, SAVE_FROM_URL, SYMPTOMS } from "../../support/docs/troubleshooting-page.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember, type ClusterOptions } from "../../support/members/cluster.ts";
+import type { Cluster, ClusterMember, ClusterOptions } from "../../support/members/cluster.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";
+import { startCluster } from "../../support/members/start-members.ts";
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -32,10 +32,7 @@ export class Reader {
 
   /** Starts a cluster, which is destroyed at the end of the part. */
   async start(options: Omit<ClusterOptions, "binary">): Promise<Cluster> {
-    const cluster = await Cluster.create({ binary: this.#binary, ...options });
-    atEnd(() => cluster.destroy());
-    await cluster.start();
-    return cluster;
+    return startCluster({ binary: this.#binary, ...options });
   }
 
   /** Saves the member's log and metrics, runs the commands of an entry, and checks that they show the cause. */

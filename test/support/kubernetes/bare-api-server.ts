@@ -1,12 +1,15 @@
-import { spawn, spawnSync, type ChildProcess } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { generateKeyPairSync } from "node:crypto";
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { KUBERNETES_MINOR, kubernetesBinaryForVersion } from "../../../tools/kubernetes/binaries.ts";
 import { freePorts } from "../network/free-ports.ts";
 import { waitUntil } from "../time/wait-until.ts";
+import { must } from "../../../server/base/assert.ts";
+import { ClusterMember, freeAddresses } from "../members/cluster.ts";
+import { serverBinary } from "../members/server-binary.ts";
+import { LoggedProcess } from "../processes/logged-process.ts";
 
 const TOKEN = "the-only-user-of-this-server";
 const START_TIMEOUT_MS = 180_000;
@@ -26,10 +29,10 @@ export interface KubectlResult {
  */
 export class BareApiServer {
   readonly #folder: string;
-  readonly #processes: readonly ChildProcess[];
+  readonly #processes: readonly LoggedProcess[];
   readonly #kubectl: string;
 
-  private constructor(folder: string, processes: readonly ChildProcess[], kubectl: string) {
+  private constructor(folder: string, processes: readonly LoggedProcess[], kubectl: string) {
     this.#folder = folder;
     this.#processes = processes;
     this.#kubectl = kubectl;
@@ -43,30 +46,28 @@ export class BareApiServer {
     const apiServer = kubernetesBinaryForVersion(minor, "kube-apiserver");
     const kubectl = kubernetesBinaryForVersion(minor, "kubectl");
     const folder = mkdtempSync(join(tmpdir(), "kvorum-api-server-"));
-    const [client = 0, peer = 0, api = 0] = await freePorts(3);
-    const store = external?.endpoints.join(",") ?? `http://127.0.0.1:${String(client)}`;
-    const peerUrl = `http://127.0.0.1:${String(peer)}`;
+    const [port = 0] = await freePorts(1);
+    const etcd = external ? undefined : await ownEtcd(folder);
+    const store = external?.endpoints.join(",") ?? must(etcd).clientUrl;
     const prefixFlags = external ? [`--etcd-prefix=${external.prefix}`] : [];
-    const processes = [
-      ...(external
-        ? []
-        : [startProcess(folder, join(releasedEtcdBinaries(), "etcd"), etcdFlags(folder, store, peerUrl))]),
-      startProcess(folder, apiServer, [...apiServerFlags(folder, store, api), ...prefixFlags]),
-    ];
-    writeFileSync(join(folder, "kubeconfig"), kubeconfig(api), { mode: 0o600 });
+    const command = [apiServer, ...apiServerFlags(folder, store, port), ...prefixFlags];
+    const api = new LoggedProcess({ name: "kube-apiserver", command, logPath: join(folder, "kube-apiserver.log") });
+    const processes = etcd ? [etcd, api] : [api];
+    for (const program of processes) program.start();
+    writeFileSync(join(folder, "kubeconfig"), kubeconfig(port), { mode: 0o600 });
     const server = new BareApiServer(folder, processes, kubectl);
     try {
       await waitUntil(
         "the API server is ready",
         () => {
-          const dead = processes.find((process) => process.exitCode !== null);
-          if (dead) throw new Error(`${dead.spawnfile} has exited`);
+          const dead = processes.find(({ isRunning }) => !isRunning);
+          if (dead) throw new Error(`${dead.name} has exited`);
           return server.kubectl(["get", "--raw", "/readyz"]).isDone || undefined;
         },
         { timeoutMs: START_TIMEOUT_MS, everyMs: 250 },
       );
     } catch (error) {
-      const log = readFileSync(join(folder, "kube-apiserver.log"), "utf8").split("\n").slice(-20).join("\n");
+      const log = api.lastLog(20);
       await server.stop();
       throw new Error(`the API server did not start; the end of its log:\n${log}`, { cause: error });
     }
@@ -89,33 +90,14 @@ export class BareApiServer {
   }
 
   async stop(): Promise<void> {
-    for (const process of this.#processes.toReversed()) {
-      if (process.exitCode !== null || process.signalCode !== null) continue;
-      const exited = new Promise((resolve) => process.once("exit", resolve));
-      process.kill("SIGKILL");
-      await exited;
-    }
+    for (const program of this.#processes.toReversed()) await program.kill();
     rmSync(this.#folder, { recursive: true, force: true });
   }
 }
 
-function startProcess(folder: string, program: string, flags: readonly string[]): ChildProcess {
-  const log = openSync(join(folder, `${program.split("/").at(-1) ?? ""}.log`), "w");
-  const child = spawn(program, flags, { stdio: ["ignore", log, log] });
-  closeSync(log);
-  return child;
-}
-
-function etcdFlags(folder: string, client: string, peer: string): readonly string[] {
-  return [
-    `--data-dir=${join(folder, "etcd")}`,
-    `--listen-client-urls=${client}`,
-    `--advertise-client-urls=${client}`,
-    `--listen-peer-urls=${peer}`,
-    `--initial-advertise-peer-urls=${peer}`,
-    `--initial-cluster=default=${peer}`,
-    "--unsafe-no-fsync",
-  ];
+async function ownEtcd(folder: string): Promise<ClusterMember> {
+  const [addresses, server] = [await freeAddresses("default"), serverBinary("etcd").command];
+  return ClusterMember.withEtcdFlags({ ...addresses, folder, server, flags: ["--unsafe-no-fsync"] });
 }
 
 function apiServerFlags(folder: string, store: string, port: number): readonly string[] {

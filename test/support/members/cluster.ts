@@ -1,34 +1,17 @@
-import { spawn, type ChildProcess } from "node:child_process";
-import {
-  closeSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  readSync,
-  rmSync,
-  statSync,
-} from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EtcdClient, type ClientTls } from "../clients/etcd-client.ts";
 import { freePorts } from "../network/free-ports.ts";
 import type { ServerBinary } from "./server-binary.ts";
+import { etcdBinary, run } from "./etcd-binaries.ts";
 import { waitUntil } from "../time/wait-until.ts";
+import { LoggedProcess } from "../processes/logged-process.ts";
 
 /** The message that a member logs when an exception aborts a request, a stream or a connection. */
 const BUG_LOG_MESSAGE = "internal error while serving a client";
 /** The message that a server logs when it is ready for clients. The text is etcd's. */
 const READY_LOG_MESSAGE = "ready to serve client requests";
-const READY_TIMEOUT_MS = 120_000;
-
-/** The server processes that are still running. They are killed when the harness exits. */
-const running = new Set<ChildProcess>();
-process.on("exit", () => {
-  for (const child of running) child.kill("SIGKILL");
-});
-for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => process.exit(130));
 
 export interface ClusterOptions {
   readonly binary: ServerBinary;
@@ -55,156 +38,86 @@ export interface ClusterOptions {
   readonly advertisedPeerPort?: (index: number, peerPort: number) => Promise<number> | number;
 }
 
-/** One server process with its ports and files, which stay the same across restarts. */
-export class ClusterMember {
+/** The name and the URLs of a member. */
+export interface MemberAddresses {
   readonly name: string;
-  readonly folder: string;
   readonly clientUrl: string;
   /** The URL at which other members reach this one. */
   readonly peerUrl: string;
   /** The URL on which the member listens for peers. It differs from `peerUrl` if a proxy sits in between. */
   readonly listenPeerUrl: string;
-  readonly client: EtcdClient;
-  #command: readonly string[];
-  #child: ChildProcess | undefined;
-  #exited: Promise<void> = Promise.resolve();
-  #exit: number | NodeJS.Signals | undefined;
-  #logStartOffset = 0;
+}
 
-  constructor(options: {
-    readonly name: string;
-    readonly folder: string;
-    readonly clientUrl: string;
-    readonly peerUrl: string;
-    readonly listenPeerUrl: string;
-    readonly command: readonly string[];
-    readonly tls?: ClientTls | undefined;
-  }) {
-    this.name = options.name;
-    this.folder = options.folder;
+interface MemberOptions extends MemberAddresses {
+  /** The folder for the log. */
+  readonly folder: string;
+  /** The default is `data` in `folder`. */
+  readonly dataDir?: string;
+  /** The certificate of the member's `client`. */
+  readonly tls?: ClientTls | undefined;
+}
+
+interface EtcdFlagOptions extends MemberOptions {
+  /** The command that comes before the flags. */
+  readonly server: readonly string[];
+  /** The default is the member alone. */
+  readonly initialCluster?: readonly InitialMember[];
+  /** These come last, so they override the other flags. */
+  readonly flags?: readonly string[];
+}
+
+type InitialMember = Pick<MemberAddresses, "name" | "peerUrl">;
+
+/** One server process with its ports and files, which stay the same across restarts. */
+export class ClusterMember extends LoggedProcess {
+  readonly folder: string;
+  readonly dataDir: string;
+  readonly clientUrl: string;
+  readonly peerUrl: string;
+  readonly listenPeerUrl: string;
+  readonly client: EtcdClient;
+
+  constructor(options: MemberOptions & { readonly command: readonly string[] }) {
+    const { name, folder, command } = options;
+    super({ name, command, logPath: join(folder, "log"), env: serverEnvironment() });
+    this.folder = folder;
+    this.dataDir = options.dataDir ?? join(folder, "data");
     this.clientUrl = options.clientUrl;
     this.peerUrl = options.peerUrl;
     this.listenPeerUrl = options.listenPeerUrl;
-    this.#command = options.command;
     this.client = new EtcdClient(options.clientUrl, options.tls);
-    mkdirSync(this.folder, { recursive: true });
+    mkdirSync(folder, { recursive: true });
   }
 
-  get dataDir(): string {
-    return join(this.folder, "data");
-  }
-
-  get logPath(): string {
-    return join(this.folder, "log");
-  }
-
-  get isRunning(): boolean {
-    return this.#child !== undefined;
-  }
-
-  /** The exit code or signal of the last process that exited. */
-  get exit(): number | NodeJS.Signals | undefined {
-    return this.#exit;
-  }
-
-  /** The server's process ID. Throws if the server is not running. */
-  get pid(): number {
-    const pid = this.#child?.pid;
-    if (pid === undefined) throw new Error(`${this.name} is not running`);
-    return pid;
-  }
-
-  /**
-   * Starts the process with extra flags for this run, and appends its output to the log file. Use `ready` to wait until
-   * it serves clients.
-   */
-  start(...flags: readonly string[]): void {
-    if (this.#child) throw new Error(`${this.name} is already running`);
-    const log = openSync(this.logPath, "a");
-    this.#logStartOffset = statSync(this.logPath).size;
-    const [program = "", ...args] = this.#command;
-    const child = spawn(program, [...args, ...flags], { stdio: ["ignore", log, log], env: serverEnvironment() });
-    closeSync(log);
-    this.#child = child;
-    running.add(child);
-    this.#exited = new Promise((resolve) => {
-      const onExit = (): void => {
-        running.delete(child);
-        if (this.#child === child) this.#child = undefined;
-        resolve();
-      };
-      child.once("exit", (code, signal) => {
-        this.#exit = code ?? signal ?? undefined;
-        onExit();
-      });
-      child.once("error", onExit);
-    });
-  }
-
-  /** Replaces the first word of the command for later starts, as an upgrade or a rollback does. */
-  useProgram(program: string): void {
-    this.#command = this.#command.with(0, program);
+  /** Configures a member whose server gets its name, data directory and URLs through etcd's flags. */
+  static withEtcdFlags(options: EtcdFlagOptions): ClusterMember {
+    const { name, clientUrl, listenPeerUrl, peerUrl, folder, dataDir = join(folder, "data") } = options;
+    const { server, initialCluster = [options], flags = [] } = options;
+    const command = [
+      server,
+      ["--name", name, "--data-dir", dataDir],
+      ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
+      ["--listen-peer-urls", listenPeerUrl, "--initial-advertise-peer-urls", peerUrl],
+      initialClusterFlag(initialCluster),
+      flags,
+    ].flat();
+    return new ClusterMember({ ...options, command });
   }
 
   /** Waits until the member is ready to serve clients. */
-  async ready(timeoutMs = READY_TIMEOUT_MS): Promise<void> {
-    await this.logged(READY_LOG_MESSAGE, timeoutMs);
+  ready(timeoutMs?: number): Promise<void> {
+    return this.logged(READY_LOG_MESSAGE, timeoutMs);
   }
 
-  /** Waits until the current process has logged the text. Fails immediately if the process exits. */
-  async logged(text: string, timeoutMs = READY_TIMEOUT_MS): Promise<void> {
-    const needle = Buffer.from(text);
-    let position = this.#logStartOffset;
-    const found = await waitUntil(
-      `${this.name} logs "${text}"`,
-      () => {
-        // Read the log before checking the process, because an exit after the text was logged is not a failure.
-        const newOutput = readFrom(this.logPath, position);
-        if (newOutput.includes(needle)) return "found";
-        position += Math.max(0, newOutput.length - needle.length);
-        return this.#child ? undefined : "ended";
-      },
-      { timeoutMs, everyMs: 2 },
-    );
-    if (found === "ended") throw new Error(`${this.name} exited:\n${this.lastLog()}`);
+  /** Runs real etcdctl against this member, and returns its output. */
+  etcdctl(...args: readonly string[]): string {
+    return run(etcdBinary("etcdctl"), ["--endpoints", this.clientUrl, ...args]);
   }
 
-  /** Returns the first log line that contains the text. */
-  lineWith(text: string): string | undefined {
-    const log = existsSync(this.logPath) ? readFileSync(this.logPath) : Buffer.alloc(0);
-    const index = log.indexOf(text);
-    if (index < 0) return undefined;
-    const end = log.indexOf("\n", index);
-    return log.toString("utf8", log.lastIndexOf("\n", index) + 1, end < 0 ? log.length : end);
-  }
-
-  /** Returns the last lines of the log, for error messages. */
-  lastLog(lines = 15): string {
-    return readFileSync(this.logPath, "utf8").trimEnd().split("\n").slice(-lines).join("\n");
-  }
-
-  /** Kills the process with SIGKILL and waits until it has exited. */
-  async kill(): Promise<void> {
-    this.#child?.kill("SIGKILL");
-    await this.#exited;
-  }
-
-  /** Shuts the process down gracefully, and kills it if that takes longer than the timeout. */
-  async stop(timeoutMs = 60_000): Promise<void> {
-    const child = this.#child;
-    child?.kill("SIGTERM");
-    const timer = setTimeout(() => child?.kill("SIGKILL"), timeoutMs);
-    await this.#exited;
-    clearTimeout(timer);
-  }
-
-  /** Waits until the process exits on its own. */
-  async ended(): Promise<void> {
-    await this.#exited;
-  }
-
-  signal(name: "SIGSTOP" | "SIGCONT"): void {
-    this.#child?.kill(name);
+  /** Kills the process and closes the client. The files stay. */
+  async discard(): Promise<void> {
+    await this.kill();
+    this.client.close();
   }
 }
 
@@ -225,9 +138,8 @@ export class Cluster {
     const cluster = new Cluster(options);
     const allAddresses = [];
     for (let i = 0; i < options.size; i++) allAddresses.push(await cluster.#allocateAddresses());
-    const initialCluster = allAddresses.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
     for (const [index, addresses] of allAddresses.entries())
-      cluster.#members.push(cluster.#createMember(addresses, initialCluster, "new", options.firstBinaries?.[index]));
+      cluster.#members.push(cluster.#createMember(addresses, allAddresses, "new", options.firstBinaries?.[index]));
     return cluster;
   }
 
@@ -263,14 +175,13 @@ export class Cluster {
    * peer URL of a dead member, or run a different binary.
    */
   async add(
-    joinCluster: (peerUrl: string) => Promise<readonly { readonly name: string; readonly peerUrl: string }[]>,
+    joinCluster: (peerUrl: string) => Promise<readonly InitialMember[]>,
     { dead, binary }: { readonly dead?: ClusterMember | undefined; readonly binary?: ServerBinary | undefined } = {},
   ): Promise<ClusterMember> {
     const allocated = await this.#allocateAddresses();
     const addresses = dead ? { ...allocated, listenPeerUrl: dead.listenPeerUrl, peerUrl: dead.peerUrl } : allocated;
     const others = await joinCluster(addresses.peerUrl);
-    const initialCluster = [...others, addresses].map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
-    const member = this.#createMember(addresses, initialCluster, "existing", binary);
+    const member = this.#createMember(addresses, [...others, addresses], "existing", binary);
     this.#members.push(member);
     return member;
   }
@@ -297,52 +208,69 @@ export class Cluster {
 
   /**
    * Kills all members and removes their files, unless `keepFiles` keeps them for inspection. Rejects if a member has
-   * logged an internal error, because client retries may have hidden that error from the test.
+   * logged an internal error.
    */
   async destroy(keepFiles = false): Promise<void> {
-    await Promise.all(this.#members.map((member) => member.kill()));
-    for (const member of this.#members) member.client.close();
-    const bugs = this.#members.flatMap((member) => member.lineWith(BUG_LOG_MESSAGE) ?? []);
-    if (keepFiles) console.log(`files are kept in ${this.folder}`);
-    else rmSync(this.folder, { recursive: true, force: true });
-    if (bugs.length > 0) throw new Error(`members logged internal errors:\n${bugs.join("\n")}`);
+    await Promise.all(this.#members.map((member) => member.discard()));
+    try {
+      assertNoInternalError(this.#members);
+    } finally {
+      if (keepFiles) console.log(`files are kept in ${this.folder}`);
+      else rmSync(this.folder, { recursive: true, force: true });
+    }
   }
 
-  async #allocateAddresses() {
-    const scheme = this.#options.isTls === true || this.#options.tls ? "https" : "http";
-    const [clientPort = 0, peerPort = 0] = await freePorts(2);
+  async #allocateAddresses(): Promise<MemberAddresses> {
+    const { isTls = false, tls, advertisedPeerPort } = this.#options;
     const index = this.#nextMemberIndex++;
-    const advertised = (await this.#options.advertisedPeerPort?.(index, peerPort)) ?? peerPort;
     const name = `m${String(index)}`;
     const host = this.#options.host?.(name) ?? "127.0.0.1";
-    return {
-      name,
-      clientUrl: `${scheme}://${host}:${String(clientPort)}`,
-      listenPeerUrl: `${scheme}://${host}:${String(peerPort)}`,
-      peerUrl: `${scheme}://${host}:${String(advertised)}`,
-    };
+    const hasTls = isTls || tls !== undefined;
+    const addresses = await freeAddresses(name, { host, hasClientTls: hasTls, hasPeerTls: hasTls });
+    if (!advertisedPeerPort) return addresses;
+    const { protocol, port } = new URL(addresses.listenPeerUrl);
+    const advertised = await advertisedPeerPort(index, Number(port));
+    return { ...addresses, peerUrl: `${protocol}//${host}:${String(advertised)}` };
   }
 
   #createMember(
-    addresses: { name: string; clientUrl: string; listenPeerUrl: string; peerUrl: string },
-    initialCluster: string,
+    addresses: MemberAddresses,
+    initialCluster: readonly InitialMember[],
     state: "new" | "existing",
     binary = this.#options.binary,
   ): ClusterMember {
-    const { name, clientUrl, listenPeerUrl, peerUrl } = addresses;
-    const { flags = [], isTls = false, tls, wrapper } = this.#options;
-    const folder = join(this.folder, name);
-    const memberFlags = [
-      ["--name", name, "--data-dir", join(folder, "data")],
-      ["--listen-client-urls", clientUrl, "--advertise-client-urls", clientUrl],
-      ["--listen-peer-urls", listenPeerUrl, "--initial-advertise-peer-urls", peerUrl],
-      ["--initial-cluster", initialCluster, "--initial-cluster-state", state],
+    const { flags: extraFlags = [], isTls = false, tls, wrapper } = this.#options;
+    const folder = join(this.folder, addresses.name);
+    const server = [...(wrapper?.({ name: addresses.name, folder }) ?? []), ...binary.command];
+    const flags = [
+      ["--initial-cluster-state", state],
       isTls ? ["--auto-tls", "--peer-auto-tls"] : [],
       tls ? tlsFlags(tls) : [],
+      extraFlags,
     ].flat();
-    const command = [...(wrapper?.({ name, folder }) ?? []), ...binary.command, ...memberFlags, ...flags];
-    return new ClusterMember({ name, folder, clientUrl, peerUrl, listenPeerUrl, command, tls });
+    return ClusterMember.withEtcdFlags({ ...addresses, folder, server, initialCluster, flags, tls });
   }
+}
+
+/** Returns URLs with free ports for a member. */
+export async function freeAddresses(
+  name: string,
+  { host = "127.0.0.1", hasClientTls = false, hasPeerTls = false } = {},
+): Promise<MemberAddresses> {
+  const [clientPort, peerPort] = await freePorts(2);
+  const clientUrl = `${hasClientTls ? "https" : "http"}://${host}:${String(clientPort)}`;
+  const peerUrl = `${hasPeerTls ? "https" : "http"}://${host}:${String(peerPort)}`;
+  return { name, clientUrl, peerUrl, listenPeerUrl: peerUrl };
+}
+
+export function initialClusterFlag(members: readonly InitialMember[]): string {
+  return `--initial-cluster=${members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")}`;
+}
+
+/** Throws if a member has logged an internal error, because client retries may have hidden that error from the test. */
+export function assertNoInternalError(members: readonly ClusterMember[]): void {
+  const bugs = members.flatMap((member) => member.lineWith(BUG_LOG_MESSAGE) ?? []);
+  if (bugs.length > 0) throw new Error(`members logged internal errors:\n${bugs.join("\n")}`);
 }
 
 function tlsFlags({ caFile, certFile, keyFile }: ClientTls): readonly string[] {
@@ -358,14 +286,4 @@ function serverEnvironment(): NodeJS.ProcessEnv {
   // etcd and older releases only warn about this variable.
   const threads = process.env["KVORUM_IO_THREADS"];
   return { UV_THREADPOOL_SIZE: "20", ...(threads && { ETCD_IO_THREADS: threads }), ...Object.fromEntries(inherited) };
-}
-
-function readFrom(path: string, position: number): Buffer {
-  const file = openSync(path, "r");
-  try {
-    const buffer = Buffer.alloc(Math.max(0, statSync(path).size - position));
-    return buffer.subarray(0, readSync(file, buffer, 0, buffer.length, position));
-  } finally {
-    closeSync(file);
-  }
 }

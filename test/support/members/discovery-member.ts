@@ -1,6 +1,6 @@
-import { onTestFinished } from "vitest";
-import { Cluster, type ClusterMember } from "./cluster.ts";
+import type { ClusterMember } from "./cluster.ts";
 import { serverBinary } from "./server-binary.ts";
+import { createCluster } from "./start-members.ts";
 
 export interface DiscoveryMemberOptions {
   /** A server name that `serverBinary` accepts. */
@@ -21,13 +21,12 @@ export async function createDiscoveryMember({
   flags,
   wrapper = [],
 }: DiscoveryMemberOptions): Promise<ClusterMember> {
-  const cluster = await Cluster.create({
+  const cluster = await createCluster({
     binary: serverBinary(server),
     size: 1,
     // Later flags override earlier ones.
     flags: ["--initial-cluster=", `--name=${name}`, ...flags],
     wrapper: () => wrapper,
   });
-  onTestFinished(() => cluster.destroy());
   return cluster.member(0);
 }

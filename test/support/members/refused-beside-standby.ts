@@ -2,16 +2,13 @@ import { expect } from "vitest";
 import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../clients/etcd-client.ts";
-import { atEnd } from "../harness/lifetime.ts";
-import { Cluster } from "./cluster.ts";
 import { serverBinary, type ServerBinary } from "./server-binary.ts";
+import { startCluster } from "./start-members.ts";
 
 /** Checks that a cluster with a standby sends no entries to this server, and accepts Kvorum in its place. */
 export async function expectRefusedBesideStandby(binary: ServerBinary): Promise<void> {
   const flags = ["--strict-reconfig-check=false"];
-  const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, flags });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, flags });
   const leader = cluster.member(0);
   await cluster.add(async (peerUrl) => {
     await leader.client.call(Membership.method.addStandby, { peerUrls: [peerUrl] });

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { serverBinary } from "./server-binary.ts";
 
 /** The result of a server run that exited. */
 export interface ServerExit {
@@ -12,8 +13,8 @@ export interface ServerExit {
 
 /** Runs the server until it exits. The server is expected to exit on its own. */
 export function runUntilExit(dataDir: string, ...flags: readonly string[]): ServerExit {
-  const args = ["--no-warnings", "server/cli/etcd-main.ts", "--compatibility=3.6", "--data-dir", dataDir, ...flags];
-  const { status, stderr } = spawnSync(process.execPath, args, { encoding: "utf8", timeout: 120_000 });
+  const [program, ...args] = [...serverBinary("source").command, "--data-dir", dataDir, ...flags];
+  const { status, stderr } = spawnSync(program, args, { encoding: "utf8", timeout: 120_000 });
   return { status, stderr, last: stderr.trim().split("\n").at(-1) ?? "" };
 }
 

@@ -4,11 +4,11 @@ import { secretText, type SecretData } from "../../../operator/certificates/secr
 import { clusterCertificates } from "../../../operator/resources/tls/cluster-certificates.ts";
 import type { CertificatePurpose } from "../../../operator/types/names.ts";
 import { Client } from "../../../server/client/client.ts";
-import { Cluster } from "./cluster.ts";
 import { atEnd } from "../harness/lifetime.ts";
 import { mountedSecret } from "../kubernetes/mounted-secret.ts";
 import { etcdCluster } from "../operator/operator-objects.ts";
 import { serverBinary } from "./server-binary.ts";
+import { startCluster } from "./start-members.ts";
 
 /** A Kvorum member process that accepts only clients with a certificate. */
 export interface SecuredMember {
@@ -33,9 +33,7 @@ export async function securedMember(existingCA?: SecretData): Promise<SecuredMem
   const folder = mountedSecret(secrets.Members);
   const fileOf = (key: string): string => join(folder, key);
   const tls = { caFile: fileOf("ca.crt"), certFile: fileOf("tls.crt"), keyFile: fileOf("tls.key") };
-  const cluster = await Cluster.create({ binary: serverBinary("source"), size: 1, tls });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: serverBinary("source"), size: 1, tls });
   return { endpoint: cluster.member(0).clientUrl, secrets };
 }
 

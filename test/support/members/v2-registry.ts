@@ -1,6 +1,6 @@
-import { onTestFinished } from "vitest";
 import { etcdWithV2 } from "../../../tools/programs/etcd-binaries.ts";
-import { Cluster } from "./cluster.ts";
+import type { Cluster } from "./cluster.ts";
+import { startCluster } from "./start-members.ts";
 
 /** A v2 discovery service: etcd 3.5, the last release that serves the v2 API. */
 export class V2Registry {
@@ -15,9 +15,7 @@ export class V2Registry {
   /** Starts a registry that runs until the test ends. `flags` are appended to the default flags. */
   static async start(...flags: string[]): Promise<V2Registry> {
     const binary = { name: "etcd-3.5", command: [etcdWithV2()] as const, isKvorum: false };
-    const cluster = await Cluster.create({ binary, size: 1, flags: ["--enable-v2", ...flags] });
-    onTestFinished(() => cluster.destroy());
-    await cluster.start();
+    const cluster = await startCluster({ binary, size: 1, flags: ["--enable-v2", ...flags] });
     return new V2Registry(cluster);
   }
 

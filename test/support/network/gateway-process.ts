@@ -1,7 +1,8 @@
-import { spawn, type ChildProcess } from "node:child_process";
-import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
 import type { ServerBinary } from "../members/server-binary.ts";
-import { waitUntil } from "../time/wait-until.ts";
+import { LoggedProcess } from "../processes/logged-process.ts";
 import { freePorts } from "./free-ports.ts";
 
 /** The flag with which the manual runs the gateway. */
@@ -10,20 +11,11 @@ export const SILENCE_FLAG = "--silence-timeout=2s";
 export const DEATH_MESSAGE = "closing the connections to a silent machine";
 
 /** An `etcd gateway` on loopback. It is killed if this process exits. */
-export class GatewayProcess implements AsyncDisposable {
+export class GatewayProcess extends LoggedProcess {
   readonly port: number;
-  /** The output so far. */
-  log = "";
-  readonly #child: ChildProcess;
-  readonly #closed: Promise<unknown>;
 
-  private constructor([program = "", ...args]: readonly string[], port: number) {
-    const child = spawn(program, args, { stdio: ["ignore", "pipe", "pipe"] });
-    for (const stream of [child.stdout, child.stderr]) stream.on("data", (chunk) => (this.log += String(chunk)));
-    const kill = (): void => void child.kill("SIGKILL");
-    process.on("exit", kill);
-    this.#closed = once(child, "close").finally(() => process.off("exit", kill));
-    this.#child = child;
+  private constructor(command: readonly string[], port: number) {
+    super({ name: "the gateway", command, logPath: join(mkdtempSync(join(tmpdir(), "kvorum-gateway-")), "log") });
     this.port = port;
   }
 
@@ -37,6 +29,7 @@ export class GatewayProcess implements AsyncDisposable {
     const program = command.filter((word) => !word.startsWith("--compatibility"));
     const listenFlag = `--listen-addr=127.0.0.1:${String(port)}`;
     const gateway = new GatewayProcess([...wrapper, ...program, "gateway", "start", listenFlag, ...flags], port);
+    gateway.start();
     await gateway.logged("ready to proxy client requests");
     return gateway;
   }
@@ -44,10 +37,6 @@ export class GatewayProcess implements AsyncDisposable {
   /** Starts a gateway that notices the dead machines among these endpoints. */
   static probing(binary: ServerBinary, endpoints: readonly string[]): Promise<GatewayProcess> {
     return GatewayProcess.start(binary, [`--endpoints=${endpoints.join()}`, SILENCE_FLAG]);
-  }
-
-  get pid(): number {
-    return this.#child.pid ?? 0;
   }
 
   url(scheme: "http" | "https" = "http"): string {
@@ -59,15 +48,8 @@ export class GatewayProcess implements AsyncDisposable {
     return this.log.split("\n").filter((line) => line.includes(text)).length;
   }
 
-  /** Waits until the log contains the text. Rejects if the gateway exits first. */
-  async logged(text: string): Promise<void> {
-    const isLogged = (): boolean => this.log.includes(text);
-    await waitUntil(`the gateway logs "${text}"`, () => isLogged() || this.#child.exitCode !== null || undefined);
-    if (!isLogged()) throw new Error(`the gateway exited: ${this.log}`);
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#child.kill("SIGKILL");
-    await this.#closed;
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await this.kill();
+    rmSync(dirname(this.logPath), { recursive: true, force: true });
   }
 }

@@ -3,9 +3,9 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { must } from "../../../../server/base/assert.ts";
 import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
-import { Cluster } from "../../../support/members/cluster.ts";
 import { freePorts } from "../../../support/network/free-ports.ts";
 import { serverBinary } from "../../../support/members/server-binary.ts";
+import { startCluster } from "../../../support/members/start-members.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { pathOf } from "../../bad-input/bad-call.ts";
 import { formatTables, findDifferences, type OutcomeTable, type DeliberateDifference } from "./outcome-table.ts";
@@ -70,7 +70,7 @@ test("the request list covers every method of every service", async () => {
 async function startFixture(binary: string, caFile: string, member: CertificateFiles, root: CertificateFiles) {
   const [port] = await freePorts(1);
   const metricsUrl = `http://127.0.0.1:${String(port)}`;
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: serverBinary(binary),
     size: 1,
     tls: { caFile, ...member },
@@ -81,8 +81,6 @@ async function startFixture(binary: string, caFile: string, member: CertificateF
       "--peer-cert-allowed-cn=member,root",
     ],
   });
-  onTestFinished(() => cluster.destroy());
-  await cluster.start();
   const { clientUrl, peerUrl } = cluster.member(0);
   const server = new ServerFixture({ clientUrl, peerUrl, metricsUrl, caFile }, root);
   onTestFinished(() => server.root.close());

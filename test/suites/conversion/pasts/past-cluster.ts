@@ -4,8 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { Cluster, Maintenance } from "../../../../server/proto/gen/rpc_pb.js";
 import { releasedEtcdBinaries } from "../../../../tools/programs/etcd-binaries.ts";
-import { ClusterMember } from "../../../support/members/cluster.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
+import { ClusterMember, freeAddresses, initialClusterFlag } from "../../../support/members/cluster.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
 
 export const QUOTA_BYTES = 16 * 1024 * 1024;
@@ -33,19 +32,10 @@ export class PastCluster implements AsyncDisposable {
   }
 
   static async create(folder: string, size: number, flags: readonly string[]): Promise<PastCluster> {
-    const urls = (await freePorts(2 * size)).map((port) => `http://127.0.0.1:${port}`);
-    const members = Array.from({ length: size }, (_, i) => {
-      const [name, clientUrl, peerUrl] = [`m${i}`, urls[2 * i], urls[2 * i + 1]];
-      const command = [
-        "etcd",
-        `--name=${name}`,
-        `--data-dir=${join(folder, name, "data")}`,
-        ...["listen-client-urls", "advertise-client-urls"].map((flag) => `--${flag}=${clientUrl}`),
-        ...["listen-peer-urls", "initial-advertise-peer-urls"].map((flag) => `--${flag}=${peerUrl}`),
-      ];
-      const site = { name, folder: join(folder, name), clientUrl, peerUrl, listenPeerUrl: peerUrl };
-      return new ClusterMember({ ...site, command });
-    });
+    const addresses = await Promise.all(Array.from({ length: size }, (_, i) => freeAddresses(`m${i}`)));
+    const members = addresses.map((own) =>
+      ClusterMember.withEtcdFlags({ ...own, folder: join(folder, own.name), server: ["etcd"] }),
+    );
     return new PastCluster(folder, members, [`--quota-backend-bytes=${QUOTA_BYTES}`, "--bcrypt-cost=4", ...flags]);
   }
 
@@ -54,7 +44,7 @@ export class PastCluster implements AsyncDisposable {
   }
 
   get #initialCluster(): string {
-    return `--initial-cluster=${this.#initialMembers.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",")}`;
+    return initialClusterFlag(this.#initialMembers);
   }
 
   /** Starts members together, and waits until each accepts a write. */
@@ -158,7 +148,6 @@ export class PastCluster implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all(this.members.map((member) => member.kill()));
-    for (const { client } of this.members) client.close();
+    await Promise.all(this.members.map((member) => member.discard()));
   }
 }
