@@ -1,25 +1,21 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import type { JsonObject, StoredObject } from "./json-object.ts";
-import { evict } from "./eviction.ts";
-import type { Writer } from "./managed-fields.ts";
+import type { KubeError } from "../../../operator/kube/kube-error.ts";
+import type { JsonObject } from "./json-object.ts";
+import { executeRequest, isSelected, type FakeRequest, type FakeResponse, type FakeVerb } from "./execute-request.ts";
+import type { KubeWrite } from "./memory-client.ts";
 import { ObjectStore, StatusError, type Change, type Target } from "./object-store.ts";
-import { matchesLabelSelector, requestTarget } from "./request-target.ts";
+import { requestTarget } from "./request-target.ts";
 
-/** The verb of an API request. */
-export type FakeVerb = "get" | "list" | "watch" | "create" | "update" | "patch" | "apply" | "delete";
-
-/** A request that the server received. */
-export interface FakeCall {
-  readonly verb: FakeVerb;
-  /** The group, version and plural, such as `apps/v1/statefulsets`. */
-  readonly resource: string;
-  readonly namespace: string | undefined;
-  readonly name: string | undefined;
-  readonly subresource: string | undefined;
-  readonly query: URLSearchParams;
+/** A request that the server received over HTTP. */
+export interface FakeCall extends FakeRequest {
   readonly headers: IncomingMessage["headers"];
-  readonly body: JsonObject;
+}
+
+/** An event of a watch, as the API server sends it. */
+export interface WatchEvent {
+  readonly type: Change["type"] | "BOOKMARK";
+  readonly object: JsonObject;
 }
 
 /**
@@ -46,24 +42,30 @@ export type Fault =
 export type FaultRule = (call: FakeCall) => Fault | undefined;
 
 interface Watcher {
-  readonly target: Target;
+  readonly request: FakeRequest;
   readonly from: number;
-  readonly selector: string | null;
-  readonly response: ServerResponse;
+  readonly send: (event: WatchEvent) => void;
+  readonly end: (() => void) | undefined;
 }
 
 const WRITES: ReadonlySet<FakeVerb> = new Set(["create", "update", "patch", "apply", "delete"]);
 
 /**
- * A fake Kubernetes API server with the behavior that an operator can observe. It serves HTTP, keeps objects of any
- * kind in memory, and has no schemas, admission or controllers. Tests can inject faults.
+ * A fake Kubernetes API server with the behavior that an operator can observe. It keeps objects of any kind in memory,
+ * and has no schemas, admission or controllers. It serves HTTP after `start`, and a `MemoryClient` calls it directly.
  */
 export class FakeKube {
   readonly store = new ObjectStore();
-  /** Every request, in order. */
+  /** Every HTTP request, in order. */
   readonly calls: FakeCall[] = [];
   /** The resources whose kinds are not installed. Requests for them fail with 404. */
   readonly missing = new Set<string>();
+  /** The permissions that requests have needed, in RBAC terms, such as `patch kvorum.io/etcdclusters/status`. */
+  readonly requestedPermissions = new Set<string>();
+  /** The permissions that clients lack, in the same terms. */
+  readonly deniedPermissions = new Set<string>();
+  /** Runs before each write of a `MemoryClient`. If it returns an error, the write fails with that error. */
+  refuse: (write: KubeWrite) => KubeError | undefined = () => undefined;
   /** The interval at which each watch gets a bookmark. With 0, only a call of `bookmark` sends one. */
   bookmarkMs = 0;
   readonly #rules: { readonly rule: FaultRule; times: number }[] = [];
@@ -73,9 +75,14 @@ export class FakeKube {
   #port = 0;
   #hanging = 0;
 
+  constructor() {
+    this.store.onChange((change) => {
+      for (const watcher of this.#watchers) notifyWatcher(watcher, change);
+    });
+  }
+
   /** Starts listening and returns the server's URL. */
   async start(): Promise<string> {
-    this.store.onChange((change) => this.#broadcast(change));
     await this.up();
     return this.url;
   }
@@ -120,7 +127,7 @@ export class FakeKube {
     this.#server?.closeIdleConnections();
   }
 
-  /** Applies a fault rule to future requests, until it has injected a fault `times` times. */
+  /** Applies a fault rule to future HTTP requests, until it has injected a fault `times` times. */
   fail(rule: FaultRule, times = Infinity): void {
     this.#rules.push({ rule, times });
   }
@@ -137,7 +144,7 @@ export class FakeKube {
 
   /** Closes every watch, as a restarting server does. */
   endWatches(): void {
-    for (const { response } of this.#watchers) response.end();
+    for (const { end } of this.#watchers) end?.();
     this.#watchers.clear();
   }
 
@@ -156,6 +163,48 @@ export class FakeKube {
     return this.calls.filter(({ verb }) => WRITES.has(verb));
   }
 
+  /** Records the permissions that a request needs, and throws if one of them is denied. */
+  authorize(request: FakeRequest): void {
+    const { verb, resource, subresource } = request;
+    const parts = resource.split("/");
+    const path = [parts.length > 2 ? parts[0] : "core", parts.at(-1), subresource].filter((part) => part !== undefined);
+    // Applying an object that does not exist needs both the patch and the create permission.
+    const verbs = verb === "apply" ? ["patch"] : [verb];
+    if (verb === "apply" && !this.store.find(request)) verbs.push("create");
+    for (const needed of verbs) {
+      const permission = `${needed} ${path.join("/")}`;
+      this.requestedPermissions.add(permission);
+      if (this.deniedPermissions.has(permission)) throw new StatusError(403, "Forbidden", `cannot ${permission}`);
+    }
+  }
+
+  /** Executes any request but a watch. */
+  execute(request: FakeRequest): FakeResponse {
+    this.#requireInstalled(request);
+    return executeRequest(this.store, request);
+  }
+
+  /** Sends the changes after the request's version, and then each new one. Returns a function that stops the watch. */
+  watch(request: FakeRequest, send: Watcher["send"], end?: () => void): () => void {
+    this.#requireInstalled(request);
+    const from = Number(request.query.get("resourceVersion"));
+    if (from < this.store.compacted) throw new StatusError(410, "Expired", `too old resource version: ${String(from)}`);
+    // A watch from a future version gets no events until the store reaches that version.
+    const watcher: Watcher = { request, from, send, end };
+    for (const change of this.store.since(from)) notifyWatcher(watcher, change);
+    this.#watchers.add(watcher);
+    const bookmarks = this.bookmarkMs > 0 ? setInterval(() => this.#bookmark(watcher), this.bookmarkMs) : undefined;
+    return () => {
+      clearInterval(bookmarks);
+      this.#watchers.delete(watcher);
+    };
+  }
+
+  #requireInstalled({ resource }: Target): void {
+    if (this.missing.has(resource))
+      throw new StatusError(404, "NotFound", "the server could not find the requested resource");
+  }
+
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = new URL(request.url ?? "/", this.url);
     const target = requestTarget(url.pathname);
@@ -167,8 +216,22 @@ export class FakeKube {
       query: url.searchParams,
       headers: request.headers,
       body,
+      manager: url.searchParams.get("fieldManager") ?? request.headers["user-agent"]?.split("/")[0] ?? "unknown",
     };
     this.calls.push(call);
+    try {
+      this.authorize(call);
+      await this.#respond(call, request, response);
+    } catch (error) {
+      if (!(error instanceof StatusError)) throw error;
+      // An expired version is an event of the watch, and not the status of its response.
+      const isEvent = call.verb === "watch" && error.code === 410;
+      if (isEvent) response.end(`${JSON.stringify({ type: "ERROR", object: statusBody(error) })}\n`);
+      else sendJson(response, error.code, statusBody(error));
+    }
+  }
+
+  async #respond(call: FakeCall, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const fault = this.#nextFault(call);
     switch (fault?.kind) {
       case "status":
@@ -186,26 +249,9 @@ export class FakeKube {
       case "lost-answer":
       case undefined:
     }
-    try {
-      this.#execute(call, target, request, response, fault?.kind === "lost-answer");
-    } catch (error) {
-      if (!(error instanceof StatusError)) throw error;
-      sendJson(response, error.code, statusBody(error));
-    }
-  }
-
-  #execute(
-    call: FakeCall,
-    target: Target,
-    request: IncomingMessage,
-    response: ServerResponse,
-    isResponseLost: boolean,
-  ): void {
-    if (this.missing.has(target.resource))
-      throw new StatusError(404, "NotFound", "the server could not find the requested resource");
-    if (call.verb === "watch") return this.#watch(call, target, response);
-    const { code, body } = this.#computeResponse(call, target);
-    if (isResponseLost) request.socket.destroy();
+    if (call.verb === "watch") return this.#streamWatch(call, response);
+    const { code, body } = this.execute(call);
+    if (fault?.kind === "lost-answer") request.socket.destroy();
     else sendJson(response, code, body);
   }
 
@@ -219,78 +265,26 @@ export class FakeKube {
     return undefined;
   }
 
-  #computeResponse(call: FakeCall, target: Target): { readonly code: number; readonly body: JsonObject } {
-    const { store } = this;
-    const manager = call.query.get("fieldManager") ?? call.headers["user-agent"]?.split("/")[0] ?? "unknown";
-    const writer: Writer = { manager, isStatus: target.subresource === "status" };
-    switch (call.verb) {
-      case "get":
-        return { code: 200, body: store.get(target) };
-      case "list":
-        return { code: 200, body: this.#listPage(call, target) };
-      case "create":
-        if (target.subresource === "eviction") return { code: 201, body: evict(store, target, call.body) };
-        return { code: 201, body: store.create(target, call.body, writer) };
-      case "update":
-        return { code: 200, body: store.update(target, call.body, writer) };
-      case "patch":
-        return { code: 200, body: store.mergePatch(target, call.body, writer) };
-      case "apply": {
-        const { object, isNew } = store.apply(target, call.body, writer);
-        return { code: isNew ? 201 : 200, body: object };
-      }
-      case "delete":
-        return { code: 200, body: store.delete(target, (call.body["preconditions"] ?? {}) as JsonObject) };
-      case "watch":
-        throw new Error("a watch has no immediate response");
-    }
-  }
-
-  #listPage({ query }: FakeCall, target: Target): JsonObject {
-    const [version, startText] = (query.get("continue") ?? `${String(this.store.version)}:0`).split(":");
-    if (Number(version) < this.store.compacted) {
-      throw new StatusError(410, "Expired", "The provided continue parameter is too old");
-    }
-    const matching = this.store.list(target).filter((object) => isSelected(object, query.get("labelSelector")));
-    const start = Number(startText);
-    const limit = Number(query.get("limit") ?? "0") || matching.length;
-    const items = matching.slice(start, start + limit).map(({ apiVersion: _version, kind: _kind, ...item }) => item);
-    const next = start + limit < matching.length ? { continue: `${String(version)}:${String(start + limit)}` } : {};
-    return { apiVersion: target.apiVersion, kind: "List", metadata: { resourceVersion: version, ...next }, items };
-  }
-
-  #watch({ query }: FakeCall, target: Target, response: ServerResponse): void {
-    const from = Number(query.get("resourceVersion"));
-    response.writeHead(200, { "Content-Type": "application/json" });
+  #streamWatch(call: FakeCall, response: ServerResponse): void {
+    const send = (event: WatchEvent): void => {
+      if (!response.writableEnded) response.write(`${JSON.stringify(event)}\n`);
+    };
+    response.setHeader("Content-Type", "application/json");
+    const stop = this.watch(call, send, () => response.end());
     response.flushHeaders();
-    if (from < this.store.compacted) {
-      const expired = new StatusError(410, "Expired", `too old resource version: ${String(from)}`);
-      response.end(`${JSON.stringify({ type: "ERROR", object: statusBody(expired) })}\n`);
-      return;
-    }
-    // A watch from a future version gets no events until the store reaches that version.
-    const watcher: Watcher = { target, from, selector: query.get("labelSelector"), response };
-    for (const change of this.store.since(from)) notifyWatcher(watcher, change);
-    this.#watchers.add(watcher);
-    const timer = setTimeout(() => response.end(), Number(query.get("timeoutSeconds") ?? "1800") * 1000);
-    const bookmarks = this.bookmarkMs > 0 ? setInterval(() => this.#bookmark(watcher), this.bookmarkMs) : undefined;
+    const timer = setTimeout(() => response.end(), Number(call.query.get("timeoutSeconds") ?? "1800") * 1000);
     response.once("close", () => {
       clearTimeout(timer);
-      clearInterval(bookmarks);
-      this.#watchers.delete(watcher);
+      stop();
     });
   }
 
   #bookmark(watcher: Watcher): void {
-    const { target, from, response } = watcher;
+    const { request, from, send } = watcher;
     // A muted watch gets no bookmarks.
     if (this.store.version < from || !this.#watchers.has(watcher)) return;
     const metadata = { resourceVersion: String(this.store.version) };
-    send(response, { type: "BOOKMARK", object: { apiVersion: target.apiVersion, kind: "Bookmark", metadata } });
-  }
-
-  #broadcast(change: Change): void {
-    for (const watcher of this.#watchers) notifyWatcher(watcher, change);
+    send({ type: "BOOKMARK", object: { apiVersion: request.apiVersion, kind: "Bookmark", metadata } });
   }
 }
 
@@ -298,23 +292,11 @@ export class FakeKube {
  * Sends a change to a watch if the change matches the watch's resource and namespace. A modified object that does not
  * match the watch's selector is reported as deleted.
  */
-function notifyWatcher(
-  { target, from, selector, response }: Watcher,
-  { resource, type, version, object }: Change,
-): void {
-  if (version <= from) return;
-  const isInNamespace = target.namespace === undefined || target.namespace === object.metadata.namespace;
-  if (resource !== target.resource || !isInNamespace) return;
-  if (isSelected(object, selector)) send(response, { type, object });
-  else if (type === "MODIFIED") send(response, { type: "DELETED", object });
-}
-
-function isSelected({ metadata }: StoredObject, selector: string | null): boolean {
-  return matchesLabelSelector(metadata.labels ?? {}, selector);
-}
-
-function send(response: ServerResponse, event: object): void {
-  if (!response.writableEnded) response.write(`${JSON.stringify(event)}\n`);
+function notifyWatcher({ request, from, send }: Watcher, { resource, type, version, object }: Change): void {
+  const isInNamespace = request.namespace === undefined || request.namespace === object.metadata.namespace;
+  if (version <= from || resource !== request.resource || !isInNamespace) return;
+  if (isSelected(object, request)) send({ type, object });
+  else if (type === "MODIFIED") send({ type: "DELETED", object });
 }
 
 function verbOf({ method, headers }: IncomingMessage, url: URL, { name }: Target): FakeVerb {

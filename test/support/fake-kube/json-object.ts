@@ -22,7 +22,7 @@ export interface StoredMeta extends JsonObject {
   labels?: Record<string, string>;
   finalizers?: string[];
   deletionTimestamp?: string;
-  ownerReferences?: { uid: string }[];
+  ownerReferences?: { uid: string; name?: string }[];
   managedFields?: ManagedEntry[];
 }
 

@@ -99,7 +99,7 @@ export class ObjectStore {
   }
 
   create(target: Target, body: JsonObject, writer: Writer): StoredObject {
-    const object = this.#newObject(target, body);
+    const object = this.newObject(target, body);
     takeOwnershipOfChanges(undefined, object, writer);
     return this.#save(target.resource, "ADDED", object);
   }
@@ -129,7 +129,7 @@ export class ObjectStore {
     const before = this.find(target);
     if (!before) {
       const { apiVersion, kind, metadata } = applied;
-      const bare = this.#newObject(target, { apiVersion, kind, metadata: { name: (metadata as JsonObject)["name"] } });
+      const bare = this.newObject(target, { apiVersion, kind, metadata: { name: (metadata as JsonObject)["name"] } });
       return { object: this.#save(target.resource, "ADDED", applyFields(bare, applied, writer)), isNew: true };
     }
     this.#checkPreconditions(before, (applied["metadata"] ?? {}) as JsonObject);
@@ -145,6 +145,28 @@ export class ObjectStore {
     after.metadata.deletionTimestamp = new Date().toISOString();
     after.metadata.generation++;
     return this.#save(target.resource, "MODIFIED", after);
+  }
+
+  /** Returns the object that a create would store, and stores nothing. */
+  newObject(target: Target, { status: _status, metadata, ...content }: JsonObject): StoredObject {
+    const meta = (metadata ?? {}) as JsonObject;
+    const name = (meta["name"] as string | undefined) ?? target.name ?? "";
+    if (name === "") throw new StatusError(422, "Invalid", "metadata.name: Required value");
+    if (this.find({ ...target, name })) {
+      throw new StatusError(409, "AlreadyExists", `${target.resource} "${name}" already exists`);
+    }
+    return {
+      ...structuredClone(content),
+      metadata: {
+        ...structuredClone(meta),
+        name,
+        ...(target.namespace !== undefined && { namespace: target.namespace }),
+        uid: randomUUID(),
+        resourceVersion: "",
+        generation: 1,
+        creationTimestamp: new Date().toISOString(),
+      },
+    } as unknown as StoredObject;
   }
 
   #checkPreconditions({ metadata }: StoredObject, { uid, resourceVersion }: JsonObject): void {
@@ -164,27 +186,6 @@ export class ObjectStore {
     const isFinalized =
       after.metadata.deletionTimestamp !== undefined && (after.metadata.finalizers ?? []).length === 0;
     return isFinalized ? this.#remove(resource, after) : this.#save(resource, "MODIFIED", after);
-  }
-
-  #newObject(target: Target, { status: _status, metadata, ...content }: JsonObject): StoredObject {
-    const meta = (metadata ?? {}) as JsonObject;
-    const name = (meta["name"] as string | undefined) ?? target.name ?? "";
-    if (name === "") throw new StatusError(422, "Invalid", "metadata.name: Required value");
-    if (this.find({ ...target, name })) {
-      throw new StatusError(409, "AlreadyExists", `${target.resource} "${name}" already exists`);
-    }
-    return {
-      ...structuredClone(content),
-      metadata: {
-        ...structuredClone(meta),
-        name,
-        ...(target.namespace !== undefined && { namespace: target.namespace }),
-        uid: randomUUID(),
-        resourceVersion: "",
-        generation: 1,
-        creationTimestamp: new Date().toISOString(),
-      },
-    } as unknown as StoredObject;
   }
 
   #save(resource: string, type: "ADDED" | "MODIFIED", object: StoredObject): StoredObject {

@@ -2,7 +2,6 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { FakeCall } from "../fake-kube/fake-kube.ts";
 
 interface Rule {
   readonly apiGroups: readonly string[];
@@ -26,13 +25,6 @@ export function requireChartRole(calls: Iterable<string>): void {
   const denied = [...new Set(calls)].filter((call) => !ALL_PERMISSIONS.has(call));
   if (denied.length > 0)
     throw new Error(`the chart's Role does not allow ${denied.join(", ")}: add it to kvorum.rules in _helpers.tpl`);
-}
-
-/** Returns the permission that a request to the fake API server needs, in the format of `CHART_ROLE`. */
-export function permissionFor({ verb, resource, subresource }: FakeCall): string {
-  const parts = resource.split("/");
-  const path = [parts.length > 2 ? parts[0] : "core", parts.at(-1), subresource].filter((part) => part !== undefined);
-  return `${verb === "apply" ? "patch" : verb} ${path.join("/")}`;
 }
 
 /**

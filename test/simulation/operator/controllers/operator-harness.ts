@@ -12,7 +12,7 @@ import { OperatorMetrics } from "../../../../operator/observability/operator-met
 import { Registry } from "../../../../operator/observability/registry.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { permissionFor, requireChartRole } from "../../../support/kubernetes/chart-role.ts";
+import { requireChartRole } from "../../../support/kubernetes/chart-role.ts";
 import type { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
 import { PLATFORM } from "../../../support/operator/operator-platform.ts";
@@ -125,7 +125,7 @@ export class OperatorHarness {
     await this.#harness.advanceUntilSettled(Promise.all(stopped));
     await this.#harness.stop();
     vi.useRealTimers();
-    requireChartRole(this.kube.calls.map(permissionFor));
+    requireChartRole(this.kube.requestedPermissions);
   }
 
   async #tick(): Promise<void> {

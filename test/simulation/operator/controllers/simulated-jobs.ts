@@ -4,6 +4,7 @@ import { findCondition, isTrue, timestamp, type Condition } from "../../../../op
 import { HIGHEST_REVISION_VARIABLE } from "../../../../operator/types/names.ts";
 import { REVISION_BUMP } from "../../../../operator/types/restore/restored-marker.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
+import { DEAD_KUBELET } from "../../../support/fake-kube/execute-request.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
 import { SimulatedArchives } from "./simulated-archives.ts";
 import { APPLIED_INDEX, revisionOf, type SimulatedMembers } from "./simulated-members.ts";
@@ -26,9 +27,6 @@ interface TerminationMessage {
   readonly key?: string;
   readonly [field: string]: unknown;
 }
-
-/** The finalizer that stands for a kubelet that never confirms the end of its pod. */
-export const DEAD_KUBELET = "dead-kubelet";
 
 /** Returns the value of a flag in a command line, or an empty string if the flag is missing. */
 export function flagValue(command: readonly string[] | undefined, name: string): string {

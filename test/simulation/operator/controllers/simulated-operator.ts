@@ -11,6 +11,7 @@ import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permi
 import { ExpiringCache } from "../../../../operator/kube/expiring-cache.ts";
 import { Applier } from "../../../../operator/kube/applier.ts";
 import { EventRecorder } from "../../../../operator/kube/event-recorder.ts";
+import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { keyOf } from "../../../../operator/kube/object-key.ts";
 import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
@@ -18,7 +19,8 @@ import { operatorLogger } from "../../../../operator/observability/logger.ts";
 import { Registry } from "../../../../operator/observability/registry.ts";
 import type { Platform } from "../../../../operator/resources/platform.ts";
 import type { ManualClock } from "../../../support/time/manual-clock.ts";
-import type { Connection, MemoryKube } from "./memory-kube.ts";
+import type { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
+import { MemoryClient } from "../../../support/fake-kube/memory-client.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 
 /**
@@ -29,7 +31,7 @@ const SIGNER = new PermitSigner(generatePermitKey());
 
 /** The environment in which an operator process runs. */
 export interface OperatorEnvironment {
-  readonly kube: MemoryKube;
+  readonly kube: FakeKube;
   readonly members: SimulatedMembers;
   readonly clock: ManualClock;
   /** The operator's platform settings. A different image models a different release. */
@@ -41,16 +43,14 @@ export interface OperatorEnvironment {
 /** One operator process with the real controllers. Its in-memory state is lost when it is killed. */
 export class SimulatedOperator {
   readonly #dependencies: ControllerDependencies;
-  readonly #connection: Connection;
-  readonly #kube: MemoryKube;
+  readonly #client: MemoryClient;
   readonly #controllers: readonly (readonly [
     kind: "clusters" | "backups" | "schedules" | "restores" | "users",
     controller: { reconcile(key: string): Promise<unknown> },
   ])[];
 
-  private constructor(kube: MemoryKube, connection: Connection, dependencies: ControllerDependencies) {
-    this.#kube = kube;
-    this.#connection = connection;
+  private constructor(client: MemoryClient, dependencies: ControllerDependencies) {
+    this.#client = client;
     this.#dependencies = dependencies;
     this.#controllers = [
       ["clusters", new EtcdClusterController(dependencies)],
@@ -65,8 +65,8 @@ export class SimulatedOperator {
     { kube, members, clock, platform, log }: OperatorEnvironment,
     registry = new Registry(),
   ): Promise<SimulatedOperator> {
-    const connection = kube.connect();
-    const { client } = connection;
+    const memoryClient = new MemoryClient(kube);
+    const client = memoryClient as unknown as KubeClient;
     const informers = new Informers({
       client,
       namespaces: undefined,
@@ -93,7 +93,7 @@ export class SimulatedOperator {
       isLeader: () => true,
     };
     dependencies.clusterMetrics.setExternalSampleSource(() => externalSamples(dependencies));
-    return new SimulatedOperator(kube, connection, dependencies);
+    return new SimulatedOperator(memoryClient, dependencies);
   }
 
   /** Reconciles every object once, one after the other. Returns the errors that a later reconcile may recover from. */
@@ -116,13 +116,13 @@ export class SimulatedOperator {
 
   /** Stops the operator as kill -9 would: none of its pending work takes effect. */
   kill(): void {
-    this.#connection.close();
+    this.#client.close();
     this.#dependencies.informers.stop();
   }
 
   /** Waits until the informer caches match the store. */
   async #waitForCaches(): Promise<void> {
     do await new Promise((resolve) => setImmediate(resolve));
-    while (!this.#kube.areWatchesDrained);
+    while (!this.#client.areWatchesDrained);
   }
 }

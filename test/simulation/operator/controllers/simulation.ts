@@ -8,9 +8,9 @@ import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluste
 import { requireChartRole } from "../../../support/kubernetes/chart-role.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { PLATFORM } from "../../../support/operator/operator-platform.ts";
+import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
 import { StatusChecker } from "./status-checker.ts";
 import { checkMembershipInvariants } from "./invariants.ts";
-import { MemoryKube } from "./memory-kube.ts";
 import { SimulatedEnvironment } from "./simulated-environment.ts";
 import { SimulatedMembers } from "./simulated-members.ts";
 import { SimulatedOperator } from "./simulated-operator.ts";
@@ -39,7 +39,7 @@ export type KillPoint = `${FailpointName} ${string}`;
 /** An in-memory Kubernetes cluster with an operator. The clock advances only between rounds of reconciles. */
 export class Simulation {
   readonly clock = new ManualClock();
-  readonly kube = new MemoryKube();
+  readonly kube = new FakeKube();
   readonly objects = new StoredObjects(this.kube.store);
   readonly members = new SimulatedMembers(() => this.clock.nowMs);
   readonly environment = new SimulatedEnvironment(this.objects, this.members, () => this.clock.nowMs);

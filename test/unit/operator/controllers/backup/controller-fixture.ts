@@ -13,7 +13,7 @@ import { isFault } from "../../../../../operator/kube/kube-error.ts";
 import type { WorkResult } from "../../../../../operator/kube/work-queue.ts";
 import { FIELD_MANAGER, LABELS } from "../../../../../operator/types/names.ts";
 import type { JsonObject, StoredObject } from "../../../../support/fake-kube/json-object.ts";
-import { permissionFor, requireChartRole } from "../../../../support/kubernetes/chart-role.ts";
+import { requireChartRole } from "../../../../support/kubernetes/chart-role.ts";
 import { KubeHarness, target } from "../../../../support/fake-kube/kube-harness.ts";
 import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 import { uploadResult } from "../../../../support/backup/upload-result.ts";
@@ -114,7 +114,7 @@ export class ControllerFixture {
     for (const { informers } of this.#operators) informers.stop();
     await this.harness.stop();
     vi.useRealTimers();
-    requireChartRole(this.harness.kube.calls.map(permissionFor));
+    requireChartRole(this.harness.kube.requestedPermissions);
   }
 
   get nowMs(): number {
