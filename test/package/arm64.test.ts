@@ -10,7 +10,7 @@ import { layoutOf, CURRENT_LAYOUT } from "../integration/promises/data-layout.ts
 import { readContents, writeSample } from "../integration/promises/sample-data.ts";
 import { forAll } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
-import type { Cluster, ClusterMember } from "../support/members/cluster.ts";
+import { startAll, type Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { emulatedArm64 } from "../support/members/emulated-arm64.ts";
 import { serverBinary } from "../support/members/server-binary.ts";
 import { createCluster } from "../support/members/start-members.ts";
@@ -41,7 +41,7 @@ test("the emulated member is an arm64 program, and both native modules load in i
 test("it follows, catches up and leads beside two x64 members, and each restores the other's snapshot", async () => {
   const cluster = await mixedCluster(arm64().root, repositoryRoot, repositoryRoot);
   const [arm, x64] = [cluster.member(0), cluster.member(1)];
-  await start(cluster.members);
+  await startAll(cluster.members, TIMEOUT_MS);
   await makeLeader(cluster, x64);
   await writeSample(x64.client, "followed");
   await expectEqualContents(cluster);
@@ -49,7 +49,7 @@ test("it follows, catches up and leads beside two x64 members, and each restores
   // The member replays its own WAL, and then needs a snapshot from the leader.
   await arm.kill();
   await writeSample(x64.client, "missed");
-  await start([arm]);
+  await startAll([arm], TIMEOUT_MS);
   await arm.logged("applied snapshot", TIMEOUT_MS);
 
   await makeLeader(cluster, arm);
@@ -80,11 +80,6 @@ function mixedCluster(...roots: readonly string[]): Promise<Cluster> {
   });
 }
 
-async function start(members: readonly ClusterMember[]): Promise<void> {
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready(TIMEOUT_MS)));
-}
-
 async function makeLeader(cluster: Cluster, member: ClusterMember): Promise<void> {
   const targetID = (await member.client.status(TIMEOUT_MS)).header!.memberId;
   await (await cluster.leader()).client.call(Maintenance.method.moveLeader, { targetID }, TIMEOUT_MS);
@@ -108,6 +103,6 @@ async function saveSnapshot({ client }: ClusterMember): Promise<string> {
 async function restoredContents(snapshot: string, root: string): Promise<unknown> {
   const member = (await mixedCluster(root)).member(0);
   await run(join(root, "dist/bin/etcdutl"), "snapshot", "restore", snapshot, `--data-dir=${member.dataDir}`);
-  await start([member]);
+  await startAll([member], TIMEOUT_MS);
   return readContents(member.client);
 }

@@ -163,7 +163,7 @@ test("Kvorum and etcd refuse to start if the storage version is that of a newer 
     await waitForStorageVersion(member.clientUrl, "3.6.0");
     await member.stop();
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.7", "--force").status).toBe(0);
-    await expect(start(dataDir)).rejects.toThrow("exited before it became healthy");
+    await expect(start(dataDir)).rejects.toThrow("default exited");
     expect(tool("migrate", "--data-dir", dataDir, "--target-version", "3.6", "--force").status).toBe(0);
     await (await start(dataDir)).stop();
   }

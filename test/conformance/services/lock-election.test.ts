@@ -5,22 +5,11 @@ import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
+import { comparable } from "../proxy/comparable.ts";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 /** How long a call may wait for a lock or for leadership. */
 const WAIT_TIMEOUT_MS = 60_000;
-
-/** Converts a value so that it can be compared between servers. Omits the cluster ID, the member ID and the term. */
-function comparable(value: unknown): unknown {
-  return JSON.parse(
-    JSON.stringify(value, function (this: unknown, key: string, json: unknown) {
-      const raw = (this as Readonly<Record<string, unknown>>)[key] ?? json;
-      if (["clusterId", "memberId", "raftTerm", "$typeName"].includes(key)) return undefined;
-      if (raw instanceof Uint8Array) return Buffer.from(raw).toString("latin1");
-      return typeof raw === "bigint" ? String(raw) : raw;
-    }),
-  ) as unknown;
-}
 
 async function comparableResult(call: Promise<unknown>): Promise<unknown> {
   try {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { TestCA } from "../../support/tls/certificates.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import { startAll, type ClusterMember } from "../../support/members/cluster.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { NameServer } from "../../support/network/name-server.ts";
 import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
@@ -50,11 +50,6 @@ async function createDnsMembers({
     );
   }
   return { members, srvTargets: targets, dns: dns.server };
-}
-
-async function startAll(members: readonly ClusterMember[]): Promise<void> {
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
 }
 
 /** Checks that every member lists all members with the peer URLs from DNS, and that they form one cluster. */

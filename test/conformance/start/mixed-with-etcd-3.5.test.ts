@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { etcdWithV2 } from "../../../tools/programs/etcd-binaries.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import { startAll, type ClusterMember } from "../../support/members/cluster.ts";
 import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { createDiscoveryMember } from "../../support/members/discovery-member.ts";
@@ -41,11 +41,6 @@ async function createInitialMembers(servers: readonly string[]): Promise<readonl
     members.push(await createDiscoveryMember({ server, name: `m${String(i)}`, flags }));
   }
   return members;
-}
-
-async function startAll(members: readonly ClusterMember[]): Promise<void> {
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
 }
 
 async function moveLeader(members: readonly ClusterMember[], id: bigint): Promise<void> {

@@ -5,7 +5,7 @@ import { createServer as createTlsServer, type Server as TlsServer } from "node:
 import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCA } from "../../support/tls/certificates.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import { startAll } from "../../support/members/cluster.ts";
 import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../support/members/discovery-member.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { V2Registry } from "../../support/members/v2-registry.ts";
@@ -188,11 +188,6 @@ async function bootstrapMixedCluster(
   for (const member of members) {
     expect(member.etcdctl("member", "list").trim().split("\n")).toHaveLength(2);
   }
-}
-
-async function startAll(members: readonly ClusterMember[]): Promise<void> {
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
 }
 
 /** Starts a member that is expected to exit with status 1, and returns the end of its log. */

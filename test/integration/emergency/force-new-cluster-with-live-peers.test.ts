@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import { startAll, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
 
@@ -49,7 +49,6 @@ test("--force-new-cluster is refused while a majority runs; if it is forced whil
   for (const member of cluster.members) await member.kill();
   forced.start();
   await forced.ready();
-  for (const member of [second, third]) member.start();
-  await Promise.all([second, third].map((member) => member.ready()));
+  await startAll([second, third]);
   await second.client.put("c", "", 10_000);
 });

@@ -8,6 +8,7 @@ import { ArchivedCluster, keyLines } from "../../support/backup/archived-cluster
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
+import { startAll } from "../../support/members/cluster.ts";
 import { Client } from "../../../server/client/client.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
@@ -127,8 +128,7 @@ test("leaves out an entry that the cluster overwrites after a rollback, and the 
   await leader.stop();
   expect(await append(archived, { member: leader })).toMatchObject({ revision: 2, log: { revision: 3 } });
 
-  for (const member of followers) member.start();
-  await Promise.all(followers.map((member) => member.ready()));
+  await startAll(followers);
   await followers[0].client.put("later", "1");
   await archived.startArchiver();
   expect(await archived.archived()).toBe(3);

@@ -1,4 +1,5 @@
 import { readdirSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { Lease } from "../../../server/proto/gen/rpc_pb.js";
@@ -17,8 +18,6 @@ beforeAll(async () => {
 });
 
 afterAll(() => cluster.destroy());
-
-const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 test("leases that are renewed through the other members survive a paused leader", async () => {
   const leader = await cluster.leader();

@@ -51,7 +51,7 @@ test("a member restored from an older copy of its data directory does not help e
   await expect(copied.ready()).rejects.toThrow("use the flag on that member instead");
   copied.start();
   await copied.logged("data directory is an older copy");
-  await expect(lagging.ready(3000)).rejects.toThrow("not within");
+  await expect(lagging.ready(3000)).rejects.toThrow("has not logged");
   await cluster.start();
   await copied.logged("votes normally again");
   for (const { client } of cluster.members)

@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
+import { startAll, type Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
@@ -27,11 +27,6 @@ function recordedPeerLogs({ dataDir }: ClusterMember): readonly string[] {
 /** Simulates a replaced disk. The member's flags stay the same. */
 function wipe(member: ClusterMember): void {
   rmSync(member.dataDir, { recursive: true });
-}
-
-async function start(members: readonly ClusterMember[]): Promise<void> {
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
 }
 
 async function expectDifferentDiskExit(member: ClusterMember): Promise<void> {
@@ -63,9 +58,9 @@ test("an initial member with an empty disk never serves alongside its cluster: i
   initialMember.start();
   await expect(initialMember.ready()).rejects.toThrow("has already been bootstrapped");
   for (const member of others) await member.kill();
-  await start([initialMember]);
+  await startAll([initialMember]);
   await initialMember.client.put("ghost", "");
-  await start(others);
+  await startAll(others);
   await expectDifferentDiskExit(initialMember);
   await expectKeys(others, ["old"]);
   // The member's new log lists no other member, but the member must still wait for its former peers.
@@ -97,7 +92,7 @@ test("the last member with the data keeps it and stays out of the new cluster th
   for (const member of cluster.members) await member.kill();
   const [first, second, last] = cluster.members as [ClusterMember, ClusterMember, ClusterMember];
   for (const member of [first, second]) wipe(member);
-  await start([first, second]);
+  await startAll([first, second]);
   await first.client.put("new", "");
   last.start();
   await last.logged("a peer that returned with a different disk");
@@ -108,7 +103,7 @@ test("the last member with the data keeps it and stays out of the new cluster th
   await last.client.put("rescued", "", 10_000);
   await expectKeys([last], ["old", "rescued"]);
   wipe(first);
-  await expect(start([first])).rejects.toThrow("removed from the cluster that these flags bootstrapped");
+  await expect(startAll([first])).rejects.toThrow("removed from the cluster that these flags bootstrapped");
 });
 
 test.each([2, 3])(

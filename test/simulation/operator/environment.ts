@@ -232,7 +232,7 @@ function replaceMember(world: World, incarnation: number, member: ModelMember): 
     );
 }
 
-function createEvent(world: World, label: string, action: (next: World) => void): ModelEvent {
+export function createEvent(world: World, label: string, action: (next: World) => void): ModelEvent {
   const next = copyWorld(world);
   action(next);
   return { label, world: next };

@@ -1,5 +1,5 @@
 import { backgroundPasses, damageFaults, endPass } from "./damage-model.ts";
-import type { ModelEvent } from "./environment.ts";
+import { createEvent, type ModelEvent } from "./environment.ts";
 import { deleteNode } from "./node-model.ts";
 import { changeMembers, hasDisk, isAlive, isServing } from "./raft-model.ts";
 import { recoveryFaults } from "./recovery-model.ts";
@@ -327,10 +327,4 @@ function wipe({ pod, claim }: Slot): void {
   if (claim?.disk.kind === "Owned") claim.disk = { ...claim.disk, kind: "Lost" };
   if (claim) Object.assign(claim, { damage: undefined, blocksStart: false });
   if (pod) Object.assign(pod, { isUp: false, pass: undefined });
-}
-
-function createEvent(world: World, label: string, change: (next: World) => void): ModelEvent {
-  const next = copyWorld(world);
-  change(next);
-  return { label, world: next };
 }

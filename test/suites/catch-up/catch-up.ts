@@ -2,7 +2,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { FILLED_VALUE_BYTES, fillKeys } from "../../support/clients/fill-keys.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import { EventLoopMonitor } from "../../support/metrics/event-loop-monitor.ts";
 import { mebibytes, processMemory } from "../../support/processes/process-stats.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
@@ -11,6 +10,7 @@ import { keepOption, parseNumber, serverOption, suiteCommand } from "../../suppo
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
+import { checkData } from "../../support/clients/check-data.ts";
 
 const values = suiteCommand(
   "catch-up",
@@ -156,13 +156,7 @@ async function checkCatchUp(
   if (binary.isKvorum) verdicts.check(growth < MEMORY_GROWTH_MAX, memoryText);
   else verdicts.report(memoryText);
   if (binary.isKvorum) verdicts.checkFigure(loopDelay.isWithinLimits, `the leader's event loop was ${loopDelay.text}`);
-  const { acknowledged, lost, wrong } = await load.verify(leader.client);
-  verdicts.check(
-    acknowledged > 0 && lost.length + wrong.length === 0,
-    `no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
-  );
-  const agreement = await hashAgreement(cluster.members);
-  return verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
+  return checkData(verdicts, cluster, load);
 }
 
 /** Returns the leader's peak memory while only the writes run. */

@@ -2,7 +2,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom, type Random } from "../../../server/base/prng.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import { HoldingProxy } from "../../support/network/holding-proxy.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import {
@@ -15,6 +14,7 @@ import {
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
+import { checkData } from "../../support/clients/check-data.ts";
 
 const values = suiteCommand(
   "restart-loop",
@@ -80,7 +80,7 @@ async function restartLoop(kills: number, perSecond: number, seed: number): Prom
     await load.progress(READY_TIMEOUT_MS);
     hasPassed = await killAndRestart({ cluster, proxies, load, kills, random: seededRandom(seed) });
     await load.stop();
-    hasPassed = (await checkData(cluster, load)) && hasPassed;
+    hasPassed = (await checkData(verdicts, cluster, load)) && hasPassed;
   } finally {
     await cluster.destroy(values.keep || !hasPassed);
     for (const proxy of proxies) proxy.stop();
@@ -152,19 +152,6 @@ async function compact({ name, client }: ClusterMember): Promise<void> {
     timeoutMs: READY_TIMEOUT_MS,
   });
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n });
-}
-
-async function checkData(cluster: Cluster, load: WriteLoad): Promise<boolean> {
-  const { acknowledged, lost, wrong } = await load.verify((await cluster.leader()).client);
-  const agreement = await hashAgreement(cluster.members);
-  const results = [
-    verdicts.check(
-      acknowledged > 0 && lost.length + wrong.length === 0,
-      `no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
-    ),
-    verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`),
-  ];
-  return results.every(Boolean);
 }
 
 function formatSpread(figures: readonly number[]): string {

@@ -3,13 +3,13 @@ import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { fillDisk, leaveInodes, removeFiller, mount } from "./small-disk.ts";
+import { putEach } from "./put-each.ts";
 
 const DISK_MIB = 512;
 const KEYS = 6000;
 const VALUE = "v".repeat(16 * 1024);
 /** Records of this size stay in LevelDB. */
 const SMALL_VALUE = "v".repeat(1900);
-const WRITERS = 16;
 const DEFRAGMENT_TIMEOUT_MS = 120_000;
 
 /** Checks that a defragmentation that runs out of disk space returns an error, and that the member keeps running. */
@@ -72,10 +72,6 @@ async function makeGarbage(member: ClusterMember): Promise<void> {
 }
 
 /** Writes every `step`th key. */
-async function putKeys({ client }: ClusterMember, step: number, value = VALUE): Promise<void> {
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next * step < KEYS) await client.put(`key${String(step * next++)}`, value, 30_000);
-  };
-  await Promise.all(Array.from({ length: WRITERS }, write));
+async function putKeys(member: ClusterMember, step: number, value = VALUE): Promise<void> {
+  await putEach(member, Math.ceil(KEYS / step), (number) => `key${String(step * number)}`, value);
 }

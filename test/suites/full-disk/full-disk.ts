@@ -1,9 +1,9 @@
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { keepOption, serverOption, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
+import { checkData } from "../../support/clients/check-data.ts";
 import { checkDefragmentOnFullDisk } from "./defragment.ts";
 import { checkInstallAtFullQuota, DEFAULT_QUOTA_BYTES } from "./install-at-full-quota.ts";
 import { MIB, mount, resize, unmountAll } from "./small-disk.ts";
@@ -72,7 +72,7 @@ async function checkFullDisk(label: string, size: number): Promise<void> {
     }
     await load.stop(2000);
     await checkRestartNeedsFreeSpace(victim, label);
-    await checkData(cluster, load, label);
+    await checkData(verdicts, cluster, load, `${label}: `);
   });
 }
 
@@ -94,7 +94,7 @@ async function checkOversizedSnapshot(): Promise<void> {
     await victim.logged("applied snapshot", FULL_TIMEOUT_MS);
     verdicts.check(victim.isRunning, `${label}: the member keeps running, and catches up once there is free space`);
     await load.stop();
-    await checkData(cluster, load, label);
+    await checkData(verdicts, cluster, load, `${label}: `);
   });
 }
 
@@ -119,16 +119,6 @@ async function checkRestartNeedsFreeSpace(member: ClusterMember, label: string):
   member.start();
   await member.ready();
   verdicts.report(`${label}: the member serves once there is free space`);
-}
-
-async function checkData(cluster: Cluster, load: WriteLoad, label: string): Promise<void> {
-  const { acknowledged, lost, wrong } = await load.verify((await cluster.leader()).client);
-  verdicts.check(
-    acknowledged > 0 && lost.length + wrong.length === 0,
-    `${label}: no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
-  );
-  const agreement = await hashAgreement(cluster.members);
-  verdicts.check(agreement.isEqual, `${label}: HashKV is equal everywhere ${hashText(agreement)}`);
 }
 
 async function startLoad(cluster: Cluster, label: string): Promise<WriteLoad> {

@@ -6,6 +6,7 @@ import { bytes, details } from "../../support/clients/etcd-client.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { freeMib, MIB, mount } from "./small-disk.ts";
+import { putEach } from "./put-each.ts";
 
 /** Two full stores leave a tenth of the volume, which must hold the WAL and the reserved space. */
 const DISK_MIB = 2048;
@@ -14,7 +15,6 @@ export const DEFAULT_QUOTA_BYTES = quotaBytes({ server: {}, storage: { size: `${
 const VALUE = "v".repeat(64 * 1024);
 /** These keys fill 97% of the quota, which counts a value with a tenth of free space in its pages. */
 const KEYS = Math.floor((0.97 * 0.9 * DEFAULT_QUOTA_BYTES) / VALUE.length);
-const WRITERS = 16;
 const HOLD_MS = 32_000;
 const TIMEOUT_MS = 300_000;
 
@@ -33,7 +33,10 @@ export async function checkInstallAtFullQuota(cluster: Cluster, verdicts: Verdic
   const stoppedMs = performance.now();
   await cluster.leader();
   await lengthenLog(writer, 0.6 * KEYS * VALUE.length);
-  const refusal = await putEach(writer, KEYS, (number) => `more/${String(number)}`).then(() => "none", details);
+  const refusal = await putEach(writer, KEYS, (number) => `more/${String(number)}`, VALUE, TIMEOUT_MS).then(
+    () => "none",
+    details,
+  );
   verdicts.check(refusal.includes("database space exceeded"), `${label}: the quota refuses writes: ${refusal}`);
   const neededMib = (KEYS * VALUE.length) / MIB;
   const space = `${freeMib(follower).toFixed(0)} MiB are free for more than ${neededMib.toFixed(0)} MiB`;
@@ -51,14 +54,14 @@ export async function checkInstallAtFullQuota(cluster: Cluster, verdicts: Verdic
 /** Replaces every third value, so that each value file keeps live records and the garbage stays below its limit. */
 async function fillWithGarbage(member: ClusterMember): Promise<void> {
   const { client } = member;
-  await putEach(member, KEYS, (number) => `${number % 3 === 0 ? "old" : "kept"}/${String(number)}`);
+  await putEach(member, KEYS, (number) => `${number % 3 === 0 ? "old" : "kept"}/${String(number)}`, VALUE, TIMEOUT_MS);
   const { header } = await client.call(
     KV.method.deleteRange,
     { key: bytes("old/"), rangeEnd: bytes("old0") },
     TIMEOUT_MS,
   );
   await client.call(KV.method.compact, { revision: header?.revision ?? 0n, physical: true }, TIMEOUT_MS);
-  await putEach(member, Math.floor(KEYS / 3), (number) => `new/${String(number)}`);
+  await putEach(member, Math.floor(KEYS / 3), (number) => `new/${String(number)}`, VALUE, TIMEOUT_MS);
 }
 
 /** Proposes puts that are never executed. A follower gets a snapshot only if it has missed more than half of the store. */
@@ -66,12 +69,4 @@ async function lengthenLog({ client }: ClusterMember, totalBytes: number): Promi
   const put = { key: bytes("never"), value: new Uint8Array(MIB) };
   const txn = { failure: [{ request: { case: "requestPut", value: put } }] } as const;
   for (let sent = 0; sent < totalBytes; sent += MIB) await client.call(KV.method.txn, txn, TIMEOUT_MS);
-}
-
-async function putEach({ client }: ClusterMember, count: number, key: (number: number) => string): Promise<void> {
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < count) await client.put(key(next++), VALUE, TIMEOUT_MS);
-  };
-  await Promise.all(Array.from({ length: WRITERS }, write));
 }

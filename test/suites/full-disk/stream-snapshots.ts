@@ -6,13 +6,13 @@ import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { fillDisk, freeMib, mount } from "./small-disk.ts";
+import { putEach } from "./put-each.ts";
 
 const DISK_MIB = 400;
 /** Too small to hold both the received snapshot and the store that is built from it, which take 64 MB each. */
 const FOLLOWER_DISK_MIB = 120;
 const KEYS = 4000;
 const VALUE = "v".repeat(16 * 1024);
-const WRITERS = 16;
 /** Far less than the size of the database. */
 const FREE_MIB = 24;
 const DISCONNECTING_CLIENTS = 12;
@@ -28,7 +28,7 @@ export async function checkSnapshotsOnFullDisk(cluster: Cluster, verdicts: Verdi
   mount(laggingFollower, FOLLOWER_DISK_MIB);
   await cluster.start();
   await laggingFollower.kill();
-  await putAll(cluster.member(0));
+  await putEach(cluster.member(0), KEYS, (number) => `key${String(number)}`, VALUE);
   for (const member of cluster.members.slice(0, 2)) fillDisk(member, FREE_MIB);
   laggingFollower.start();
   await laggingFollower.logged("applied snapshot");
@@ -60,12 +60,4 @@ function save(member: ClusterMember, file: string, killAfterMs?: number): Promis
   const child = spawn(join(etcdBinaries(), "etcdctl"), args, { stdio: "ignore" });
   if (killAfterMs !== undefined) setTimeout(() => child.kill("SIGKILL"), killAfterMs);
   return new Promise((resolve) => child.once("exit", (status) => resolve(status)));
-}
-
-async function putAll({ client }: ClusterMember): Promise<void> {
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < KEYS) await client.put(`key${String(next++)}`, VALUE, 30_000);
-  };
-  await Promise.all(Array.from({ length: WRITERS }, write));
 }

@@ -10,6 +10,7 @@ import { serverBinary } from "../../support/members/server-binary.ts";
 import { keepOption, parseNumber, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
+import { checkNoWriteLost } from "../../support/clients/check-data.ts";
 
 const values = suiteCommand(
   "event-loop",
@@ -101,11 +102,7 @@ async function measure(member: ClusterMember, monitor: EventLoopMonitor): Promis
     client.close();
     await load.stop();
   }
-  const { acknowledged, lost, wrong } = await load.verify(member.client);
-  return verdicts.check(
-    acknowledged > 0 && lost.length + wrong.length === 0,
-    `no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
-  );
+  return checkNoWriteLost(verdicts, member.client, load);
 }
 
 async function streamAll({ client, clientUrl }: ClusterMember): Promise<void> {

@@ -2,11 +2,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
+import { checkData } from "../../support/clients/check-data.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
 /** The message that the leader logs when it has entered or left a joint configuration. */
@@ -58,13 +58,7 @@ export async function killBetweenEnterAndLeave(
       await learner.kill();
     }
     await load.stop();
-    const { acknowledged, lost, wrong } = await load.verify((await cluster.leader()).client);
-    hasPassed = verdicts.check(
-      lost.length + wrong.length === 0 && acknowledged > 0,
-      `leaders killed while joint: none of ${String(acknowledged)} acknowledged writes was lost (${String(lost.length)} lost, ${String(wrong.length)} wrong)`,
-    );
-    const agreement = await hashAgreement(cluster.members);
-    verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`);
+    hasPassed = await checkData(verdicts, cluster, load, "leaders killed while joint: ");
     await Promise.all(cluster.members.map((member) => member.stop()));
     checkMembershipLog(membershipLog([...allMembers].map((member) => member.dataDir)), true, 2 * kills, verdicts);
   } finally {

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { keepOption, parseNumber, serverOption, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
+import { checkData } from "../../support/clients/check-data.ts";
 import { killBetweenEnterAndLeave } from "./joint-leader-kill.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
@@ -51,7 +51,8 @@ async function testChangesUnderLoad(): Promise<void> {
     load.start();
     const voterChanges = await new Steps(cluster, load, allMembers).runAll();
     await load.stop();
-    hasPassed = await checkData(cluster, load);
+    console.log(`${String(load.failedAttempts)} attempts to write failed`);
+    hasPassed = await checkData(verdicts, cluster, load);
     await Promise.all(cluster.members.map((member) => member.stop()));
     checkMembershipLog(
       membershipLog([...allMembers].map((member) => member.dataDir)),
@@ -63,18 +64,6 @@ async function testChangesUnderLoad(): Promise<void> {
     await Promise.all([...allMembers].map((member) => member.kill()));
     await cluster.destroy(values.keep || !hasPassed);
   }
-}
-
-async function checkData(cluster: Cluster, load: WriteLoad): Promise<boolean> {
-  const leader = await cluster.leader();
-  const { acknowledged, lost, wrong } = await load.verify(leader.client);
-  const agreement = await hashAgreement(cluster.members);
-  console.log(`${String(acknowledged)} writes acknowledged, ${String(load.failedAttempts)} failed attempts`);
-  const isLossless = verdicts.check(
-    acknowledged > 0 && lost.length === 0 && wrong.length === 0,
-    `no acknowledged write was lost: ${String(lost.length)} lost, ${String(wrong.length)} wrong of ${String(acknowledged)}`,
-  );
-  return verdicts.check(agreement.isEqual, `HashKV is equal everywhere ${hashText(agreement)}`) && isLossless;
 }
 
 /** Runs the sequence of membership changes. For each step, checks the longest gap between two acknowledged writes. */

@@ -1,5 +1,5 @@
-import { create, fromBinary, toBinary, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
-import { Server, ServerCredentials, type handleUnaryCall, type ServiceDefinition } from "@grpc/grpc-js";
+import type { DescMethod } from "@bufbuild/protobuf";
+import { Server, ServerCredentials, type handleUnaryCall } from "@grpc/grpc-js";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import { secretText, type SecretData } from "../../../operator/certificates/secret-data.ts";
@@ -8,6 +8,7 @@ import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
 import { Cluster, KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { RpcError } from "../../../server/rpc/status.ts";
 import type { SimulatedMembers } from "../../simulation/operator/controllers/simulated-members.ts";
+import { methodDefinition } from "../../support/operator/fake-etcd.ts";
 
 /** The methods that the operator calls, each with the name of the client's service that provides it. */
 const METHODS: readonly (readonly [service: string, method: DescMethod])[] = [
@@ -117,17 +118,4 @@ export class MemberEndpoints {
       );
     };
   }
-}
-
-function methodDefinition(method: DescMethod): ServiceDefinition[string] {
-  return {
-    path: `/${method.parent.typeName}/${method.name}`,
-    requestStream: false,
-    responseStream: false,
-    requestSerialize: () => Buffer.alloc(0),
-    requestDeserialize: (bytes: Buffer) => fromBinary(method.input, bytes),
-    responseSerialize: (response: MessageInitShape<typeof method.output> | undefined) =>
-      Buffer.from(toBinary(method.output, create(method.output, response ?? {}))),
-    responseDeserialize: () => undefined,
-  };
 }

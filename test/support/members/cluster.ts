@@ -252,6 +252,12 @@ export class Cluster {
   }
 }
 
+/** Starts stopped members together, and waits until each is ready. */
+export async function startAll(members: readonly ClusterMember[], timeoutMs?: number): Promise<void> {
+  for (const member of members) member.start();
+  await Promise.all(members.map((member) => member.ready(timeoutMs)));
+}
+
 /** Returns URLs with free ports for a member. */
 export async function freeAddresses(
   name: string,

@@ -4,7 +4,7 @@ import { Compare_CompareTarget as CompareTarget, KV } from "../../../server/prot
 import { bytes } from "../clients/etcd-client.ts";
 import { findText, flipBit } from "../storage/damaged-files.ts";
 import { waitUntil } from "../time/wait-until.ts";
-import { Cluster, type ClusterMember } from "./cluster.ts";
+import { Cluster, startAll, type ClusterMember } from "./cluster.ts";
 import { agreedLeader, makeLeader } from "./leadership.ts";
 import { serverBinary, type ServerBinary } from "./server-binary.ts";
 
@@ -84,7 +84,6 @@ export async function swapAndForget(members: readonly ClusterMember[]): Promise<
   await leader.client.call(KV.method.compact, { revision: header?.revision, physical: true }, 30_000);
   for (const member of members) await member.logged("finished scheduled compaction");
   await Promise.all(members.map((member) => member.stop()));
-  for (const member of members) member.start();
-  await Promise.all(members.map((member) => member.ready()));
+  await startAll(members);
   await makeLeader(members, leader);
 }

@@ -71,7 +71,7 @@ export async function fakeEtcd(
     for (const method of service.methods) {
       const handler = methods[method.localName];
       if (!handler) continue;
-      definition[method.name] = definitionOf(method);
+      definition[method.name] = methodDefinition(method);
       implementation[method.name] =
         method.methodKind === "unary" ? unary(method, handler, calls) : stream(method, handler, calls);
     }
@@ -93,7 +93,8 @@ export async function fakeEtcd(
   return { endpoint: `127.0.0.1:${String(port)}`, calls, stop: () => server.forceShutdown() };
 }
 
-function definitionOf(method: DescMethod): ServiceDefinition[string] {
+/** Describes a method to a grpc-js server. */
+export function methodDefinition(method: DescMethod): ServiceDefinition[string] {
   return {
     path: `/${method.parent.typeName}/${method.name}`,
     requestStream: false,

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { CpuQuota } from "../../../support/faults/cpu-cgroup.ts";
 import type { FaultMachines } from "../../../support/faults/fault-machines.ts";
 import type { Direction } from "../../../support/faults/routed-network.ts";
-import type { ClusterMember } from "../../../support/members/cluster.ts";
+import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
 import { monotonicMs } from "../workload.ts";
 import { ELECTION_TIMEOUT_MS } from "./workload.ts";
 
@@ -61,8 +61,7 @@ export function kill(victims: Victims): Injection {
     const members = victims(scene);
     const begin = async (): Promise<void> => void (await Promise.all(members.map((member) => member.kill())));
     return outage(begin, lengthMs, async () => {
-      for (const member of members) member.start();
-      await Promise.all(members.map((member) => member.ready()));
+      await startAll(members);
     });
   };
 }
