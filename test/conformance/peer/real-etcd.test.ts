@@ -1,5 +1,5 @@
 import { fromBinary } from "@bufbuild/protobuf";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { must } from "../../../server/base/assert.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
 import { ensureSelfSignedCertificate } from "../../../server/host/x509/self-signed.ts";
@@ -92,7 +92,7 @@ test("real etcd rejects a joint change that is posted to it, which it would pani
   sender.network.addRemote(leader.id, leader.peerUrls);
   const change = { ...leaveJointChange, changes: [{ type: ConfChangeType.AddLearnerNode, nodeId: N1 }] };
   sender.network.send([message({ type: MessageType.Prop, to: leader.id, entries: [entryOfConfChange(change)] })]);
-  await vi.waitFor(() => expect(sender.handlers.unreachable).toEqual([leader.id]), { timeout: 10_000 });
+  await expect.poll(() => sender.handlers.unreachable, { timeout: 10_000 }).toEqual([leader.id]);
   expect(etcd.etcdctl("put", "a", "1")).toContain("OK");
 });
 
@@ -187,8 +187,8 @@ test.each<[string, () => Promise<PeerTlsSetup>]>([
       member.network.send([reply]);
     };
     member.network.addPeer(leader);
-    await vi.waitFor(() => expect(member.network.streamsTo(leader.id)).toEqual(["msgapp", "message"]), WAIT_OPTIONS);
-    await vi.waitFor(() => expect(learner.entries.length).toBeGreaterThanOrEqual(6), WAIT_OPTIONS);
+    await expect.poll(() => member.network.streamsTo(leader.id), WAIT_OPTIONS).toEqual(["msgapp", "message"]);
+    await expect.poll(() => learner.entries.length, WAIT_OPTIONS).toBeGreaterThanOrEqual(6);
     const [first, empty, ...rest] = learner.entries;
     expect(first).toMatchObject({ type: EntryType.ConfChange, term: 1, index: 1 });
     const change = decodeConfChange(must(first?.data));
@@ -213,7 +213,7 @@ test.each<[string, () => Promise<PeerTlsSetup>]>([
     // and index.
     const previousEntryCount = learner.entries.length;
     for (let i = 0; i < 5; i++) etcd.etcdctl("put", `k${String(i)}`, "v");
-    await vi.waitFor(() => expect(learner.entries.length).toBe(previousEntryCount + 5), WAIT_OPTIONS);
+    await expect.poll(() => learner.entries.length, WAIT_OPTIONS).toBe(previousEntryCount + 5);
     expect(member.network.activeSinceMs(leader.id)).toBeDefined();
     expect(member.bugs).toEqual([]);
   },

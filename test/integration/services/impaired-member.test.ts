@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { callUnary, methodCodec } from "../../../server/client/calls.ts";
 import { Client } from "../../../server/client/client.ts";
 import { Endpoints } from "../../../server/client/endpoints.ts";
@@ -51,7 +51,7 @@ test("a member without peers reports its impairment and sends clients away, unti
   await repeated;
   const { kvs } = await client.kv.range({ key: bytes("re"), rangeEnd: bytes("rf") }, { timeoutMs: 60_000 });
   expect(kvs.map(({ key, version }) => [Buffer.from(key).toString(), version])).toEqual([["repeated", 1n]]);
-  await vi.waitFor(async () => expect([await health(), (await get("/readyz")).status]).toEqual([1, 200]), WAIT);
+  await expect.poll(async () => [await health(), (await get("/readyz")).status], WAIT).toEqual([1, 200]);
 
   // The watch of a client that may not resume has survived all this. Only the member's stop ends it.
   const startMs = performance.now();

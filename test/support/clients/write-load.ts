@@ -112,12 +112,10 @@ export class WriteLoad {
   /** Resolves once a write that started after this call has been acknowledged. */
   async progress(timeoutMs: number): Promise<void> {
     const from = this.#startedWrites;
-    const deadlineMs = performance.now() + timeoutMs;
-    while (performance.now() < deadlineMs) {
-      if (this.#newestWrite >= from) return;
-      await sleep(20);
-    }
-    throw new Error(`no write was acknowledged within ${String(timeoutMs)} ms`);
+    await waitUntil("a write is acknowledged", () => this.#newestWrite >= from || undefined, {
+      timeoutMs,
+      everyMs: 20,
+    });
   }
 
   /** Reads every key, linearizably, and compares it with the log of acknowledged writes. */

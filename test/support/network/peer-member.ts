@@ -3,7 +3,7 @@ import type { LogHistory } from "../../../server/ports/log-comparison.ts";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { createServer as createTlsServer, type ServerOptions as TlsServerOptions } from "node:https";
 import type { AddressInfo, Socket } from "node:net";
-import { onTestFinished, vi } from "vitest";
+import { onTestFinished } from "vitest";
 import { DomainError } from "../../../server/base/domain-error.ts";
 import type { ClusterId, NodeId } from "../../../server/base/ids.ts";
 import { nodeClock } from "../../../server/host/node-clock.ts";
@@ -21,6 +21,7 @@ import { guardRequests } from "../../../server/grpc/http1/guarded-requests.ts";
 import { PeerNetwork } from "../../../server/transport/peer-network.ts";
 import type { PodAddresses } from "../../../server/transport/pod-addresses.ts";
 import { recordingGuard } from "../harness/strict-guard.ts";
+import { waitUntil } from "../time/wait-until.ts";
 
 export const CLUSTER = 0xddf4329fc855aa38n;
 /** `N1`, `N2` and `N3` are the IDs of three members. */
@@ -260,16 +261,8 @@ export async function connectedPair(options: TestMemberOptions = {}): Promise<re
 
 /** Waits until each member has both of its message streams to the other member open. */
 export async function waitUntilConnected(first: TestMember, second: TestMember): Promise<void> {
-  await vi.waitFor(
-    () => {
-      for (const [from, to] of [
-        [first, second],
-        [second, first],
-      ] as const) {
-        if (from.network.activeSinceMs(to.id) === undefined) throw new Error("not connected");
-        if (from.network.streamsTo(to.id).length !== 2) throw new Error("no streams");
-      }
-    },
-    { timeout: 60_000, interval: 5 },
-  );
+  const isConnected = ({ network }: TestMember, { id }: TestMember): boolean =>
+    network.activeSinceMs(id) !== undefined && network.streamsTo(id).length === 2;
+  const areConnected = () => (isConnected(first, second) && isConnected(second, first)) || undefined;
+  await waitUntil("the members are connected", areConnected, { everyMs: 5 });
 }

@@ -1,4 +1,4 @@
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { sharedWork } from "../../../server/observability/shared-work.ts";
 
 test("callers that arrive during a run share the next run, so no result is older than its request", async () => {
@@ -10,7 +10,7 @@ test("callers that arrive during a run share the next run, so no result is older
   });
   expect(await Promise.all([request(), request(), request()])).toEqual([1, 1, 1]);
   const second = request();
-  await vi.waitFor(() => expect(startedRuns).toBe(2), { interval: 1 });
+  await expect.poll(() => startedRuns, { interval: 1 }).toBe(2);
   expect(await Promise.all([second, request(), request()])).toEqual([2, 3, 3]);
 });
 

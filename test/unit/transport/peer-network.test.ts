@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from "node:net";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import type { SnapshotBody } from "../../../server/ports/network.ts";
 import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
 import { MAX_RESPONSE_MS } from "../../../server/transport/proposal-withdrawal.ts";
@@ -71,7 +71,7 @@ test("messages on both streams arrive in order, with their entries", async () =>
     sent.push(...batch);
     member1.network.send(batch);
   }
-  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(sent.length), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received, WAIT_OPTIONS).toHaveLength(sent.length);
   const arrived = (type: MessageType) => member2.handlers.received.filter((raftMessage) => raftMessage.type === type);
   expect(commits(arrived(MessageType.Heartbeat))).toEqual(Array.from({ length: 300 }, (_, i) => i + 1));
   const appends = sent.filter((raftMessage) => raftMessage.type === MessageType.App);
@@ -148,7 +148,7 @@ test("followers that are sent the same entries each decode them intact", async (
   member1.network.send([append(0, log.slice(0)), append(0, log.slice(0), N3), append(3, [], N3), append(3, [])]);
   member1.network.send([append(3, [entry(4)]), append(3, [entry(4)], N3)]);
   for (const { handlers, id } of [member2, member3]) {
-    await vi.waitFor(() => expect(handlers.received).toHaveLength(3), WAIT_OPTIONS);
+    await expect.poll(() => handlers.received, WAIT_OPTIONS).toHaveLength(3);
     expect(
       handlers.received.map(({ to, entries }) => [to, ...entries.map((logEntry) => logEntry.data?.length)]),
     ).toEqual([[id, 10, 100_000, 10], [id], [id, 10]]);
@@ -160,30 +160,30 @@ test("a member is active while its streams are up, and inactive after they are g
   expect(member1.network.activeSinceMs(N2)).toBeGreaterThan(0);
   expect(member1.network.activeSinceMs(N3)).toBeUndefined();
   await member2.stop();
-  await vi.waitFor(() => expect(member1.network.activeSinceMs(N2)).toBeUndefined(), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.activeSinceMs(N2), WAIT_OPTIONS).toBeUndefined();
 });
 
 test("broken streams reconnect and reset their framing state", async () => {
   const [member1, member2] = await connectedPair();
   member1.network.send([append(0, [entry(1)]), append(1, [entry(2)])]);
-  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(2), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received, WAIT_OPTIONS).toHaveLength(2);
   // The streams may reconnect before the test can observe the gap, so it waits for the old ones to close.
   await Promise.all([member1.cut(), member2.cut()]);
   await waitUntilConnected(member1, member2);
   member1.network.send([append(2, [entry(3)])]);
-  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(3), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received, WAIT_OPTIONS).toHaveLength(3);
   expect(member2.handlers.received[2]).toMatchObject({ index: 2, logTerm: 2, term: 2, entries: [{ index: 3 }] });
 });
 
 test("a member that stops is reported as gone, and is reconnected when it restarts on the same port", async () => {
   const [member1, member2] = await connectedPair();
   await member2.stop();
-  await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toHaveLength(0), WAIT_OPTIONS);
-  await vi.waitFor(() => expect(member1.handlers.gone).toEqual([N2]), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.streamsTo(N2), WAIT_OPTIONS).toHaveLength(0);
+  await expect.poll(() => member1.handlers.gone, WAIT_OPTIONS).toEqual([N2]);
   const restarted = await TestMember.start(N2, { peers: [member1.address] }, member2.port);
   await waitUntilConnected(member1, restarted);
   member1.network.send([heartbeat(5)]);
-  await vi.waitFor(() => expect(commits(restarted.handlers.received)).toEqual([5]), WAIT_OPTIONS);
+  await expect.poll(() => commits(restarted.handlers.received), WAIT_OPTIONS).toEqual([5]);
 });
 
 test("a second URL is tried when the first is unreachable", async () => {
@@ -199,14 +199,14 @@ test("without streams, messages are sent by POST, and a queue overflow is report
   // The second member does not dial, because it does not have the first as a peer yet.
   expect(member1.network.streamsTo(N2)).toEqual([]);
   member1.network.send([append(0, [entry(1)]), heartbeat(3)]);
-  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(2), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received, WAIT_OPTIONS).toHaveLength(2);
   const types = member2.handlers.received.map(({ type }) => type);
   expect(new Set(types)).toEqual(new Set([MessageType.App, MessageType.Heartbeat]));
   expect(member1.handlers.unreachable).toEqual([]);
   member1.network.send(Array.from({ length: 100 }, (_, i) => heartbeat(i)));
-  await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.unreachable, WAIT_OPTIONS).toEqual([N2]);
   // Expect the 64 queued messages, plus those that were posted immediately.
-  await vi.waitFor(() => expect(member2.handlers.received.length).toBeGreaterThanOrEqual(2 + 64), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received.length, WAIT_OPTIONS).toBeGreaterThanOrEqual(2 + 64);
   expect(member2.handlers.received.length).toBeLessThanOrEqual(2 + 68);
 });
 
@@ -214,7 +214,7 @@ test("a failed delivery is reported as an unreachable peer in a later iteration"
   const member1 = await TestMember.start(N1, { peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   member1.network.send([heartbeat(1)]);
   expect(member1.handlers.unreachable).toEqual([]);
-  await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.unreachable, WAIT_OPTIONS).toEqual([N2]);
   member1.network.send([heartbeat(1, N3)]);
 });
 
@@ -240,13 +240,13 @@ test("buffering for a peer that does not read is bounded, and further messages a
   const clock = new ManualClock();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   openUnreadStream(member1, N2);
-  await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["msgapp"]), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.streamsTo(N2), WAIT_OPTIONS).toEqual(["msgapp"]);
   const data = new Uint8Array(1024 * 1024);
   const largeAppend = (index: number) => append(index - 1, [{ type: EntryType.Normal, term: 2, index, data }]);
   for (let i = 1; i <= 120; i++) member1.network.send([largeAppend(i)]);
   expect(member1.network.pendingBytesTo(N2)).toBeGreaterThan(MAX_QUEUED_BYTES);
   expect(member1.network.pendingBytesTo(N2)).toBeLessThan(MAX_QUEUED_BYTES + 4 * data.length);
-  await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.unreachable, WAIT_OPTIONS).toEqual([N2]);
   // After the deadline, the connection is closed and its buffer is released.
   clock.advance(6000);
   expect(member1.network.streamsTo(N2)).toEqual([]);
@@ -257,14 +257,14 @@ test("a proposal is sent together with the other messages of the same event-loop
   const [member1, member2] = await connectedPair();
   const proposal = message({ type: MessageType.Prop, entries: [entry(0)] });
   member1.network.send([heartbeat(1), proposal, heartbeat(2), proposal]);
-  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(4), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received, WAIT_OPTIONS).toHaveLength(4);
 });
 
 test("a proposal is sent immediately or dropped, so that it cannot arrive late at a peer that does not read", async () => {
   const clock = new ManualClock();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   const socket = openUnreadStream(member1, N2, "message");
-  await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["message"]), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.streamsTo(N2), WAIT_OPTIONS).toEqual(["message"]);
   const proposal = message({ type: MessageType.Prop, entries: [entry(0, 1024 * 1024)] });
   let sent = 0;
   // Send until the kernel's buffers are full.
@@ -273,7 +273,7 @@ test("a proposal is sent immediately or dropped, so that it cannot arrive late a
   const pendingBytesBefore = member1.network.pendingBytesTo(N2);
   member1.network.send([proposal]);
   expect(member1.network.pendingBytesTo(N2)).toBe(pendingBytesBefore);
-  await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.unreachable, WAIT_OPTIONS).toEqual([N2]);
   // The proposals in transit are abandoned, and the peer has sent nothing since. The connection is therefore closed,
   // which discards them.
   const closed = new Promise((resolve) => socket.once("close", resolve));
@@ -290,10 +290,10 @@ test("an abandoned proposal does not discard another one that is on its way to a
   member1.network.send([message({ type: MessageType.Prop, entries: [entry(0)] })]);
   member1.network.withdrawProposals();
   expect(member1.network.streamsTo(N2)).toEqual(["msgapp", "message"]);
-  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(1), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received, WAIT_OPTIONS).toHaveLength(1);
   clock.advance(1);
   member2.network.send([append(0, [entry(1)], N1)]);
-  await vi.waitFor(() => expect(member1.handlers.received).toHaveLength(1), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.received, WAIT_OPTIONS).toHaveLength(1);
   clock.advance(MAX_RESPONSE_MS);
   expect(member1.network.streamsTo(N2)).toEqual(["msgapp", "message"]);
 });
@@ -307,7 +307,7 @@ test("a new connection attempt to a paused peer does not count as its response t
   const peerUrls = [`http://127.0.0.1:${String((paused.address() as AddressInfo).port)}`];
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls }] });
   openUnreadStream(member1, N2, "message");
-  await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["message"]), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.streamsTo(N2), WAIT_OPTIONS).toEqual(["message"]);
   member1.network.send([message({ type: MessageType.Prop, entries: [entry(0)] })]);
   // The first attempt times out after five seconds, which is before the proposal does.
   for (let step = 0; step < 70; step++) {
@@ -324,9 +324,9 @@ test("no more than 4096 small messages wait for one stream", async () => {
   const clock = new ManualClock();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: ["http://127.0.0.1:1"] }] });
   openUnreadStream(member1, N2);
-  await vi.waitFor(() => expect(member1.network.streamsTo(N2)).toEqual(["msgapp"]), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.streamsTo(N2), WAIT_OPTIONS).toEqual(["msgapp"]);
   member1.network.send(Array.from({ length: 4097 }, (_, i) => append(i, [])));
-  await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.unreachable, WAIT_OPTIONS).toEqual([N2]);
 });
 
 test("a newly opened stream replaces the previous one, which is closed", async () => {
@@ -334,17 +334,19 @@ test("a newly opened stream replaces the previous one, which is closed", async (
   const first = openUnreadStream(member1, N2);
   const closed = new Promise((resolve) => first.once("close", resolve));
   first.resume();
-  await vi.waitFor(() => expect(first.bytesRead).toBeGreaterThan(0), WAIT_OPTIONS);
+  await expect.poll(() => first.bytesRead, WAIT_OPTIONS).toBeGreaterThan(0);
   const second = openUnreadStream(member1, N2);
   second.resume();
   await closed;
   // The real peer's stream was replaced too. That peer redials and eventually gets its stream back.
   second.destroy();
   await waitUntilConnected(member1, member2);
-  await vi.waitFor(() => {
-    member1.network.send([append(0, [entry(1)])]);
-    expect(member2.handlers.received.length).toBeGreaterThan(0);
-  }, WAIT_OPTIONS);
+  await expect
+    .poll(() => {
+      member1.network.send([append(0, [entry(1)])]);
+      return member2.handlers.received.length;
+    }, WAIT_OPTIONS)
+    .toBeGreaterThan(0);
 });
 
 test("a stream that is silent for 5 s is closed and reopened", async () => {
@@ -360,14 +362,14 @@ test("a stream that is silent for 5 s is closed and reopened", async () => {
   onTestFinished(() => silentServer.closeAllConnections());
   const { port } = silentServer.address() as AddressInfo;
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [`http://127.0.0.1:${port}`] }] });
-  await vi.waitFor(() => expect(member1.network.activeSinceMs(N2)).toBeDefined(), WAIT_OPTIONS);
-  await vi.waitFor(() => expect(requests).toHaveLength(2), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.activeSinceMs(N2), WAIT_OPTIONS).toBeDefined();
+  await expect.poll(() => requests, WAIT_OPTIONS).toHaveLength(2);
   clock.advance(4900);
   expect(member1.network.activeSinceMs(N2)).toBeDefined();
   clock.advance(1000);
   expect(member1.network.activeSinceMs(N2)).toBeUndefined();
   clock.advance(100);
-  await vi.waitFor(() => expect(requests.length).toBeGreaterThanOrEqual(4), WAIT_OPTIONS);
+  await expect.poll(() => requests.length, WAIT_OPTIONS).toBeGreaterThanOrEqual(4);
 });
 
 test("link heartbeats are sent three times in 5 s", async () => {
@@ -379,10 +381,10 @@ test("link heartbeats are sent three times in 5 s", async () => {
     received += chunk.toString("latin1");
   });
   socket.resume();
-  await vi.waitFor(() => expect(received).toContain("\r\n\r\n"), WAIT_OPTIONS);
+  await expect.poll(() => received, WAIT_OPTIONS).toContain("\r\n\r\n");
   for (let beats = 1; beats <= 3; beats++) {
     clock.advance(1667);
-    await vi.waitFor(() => expect(received.split("\r\n\r\n")[1]).toBe("1\r\n\0\r\n".repeat(beats)), WAIT_OPTIONS);
+    await expect.poll(() => received.split("\r\n\r\n")[1], WAIT_OPTIONS).toBe("1\r\n\0\r\n".repeat(beats));
   }
 });
 
@@ -415,14 +417,14 @@ test("an unresponsive peer is dialed over one connection at a time, and its queu
   const { url, sockets } = await startSilentPort();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [url] }] });
   member1.network.send([heartbeat(1), append(0, []), heartbeat(2)]);
-  await vi.waitFor(() => expect(sockets).toHaveLength(1), WAIT_OPTIONS);
+  await expect.poll(() => sockets, WAIT_OPTIONS).toHaveLength(1);
   expect(await settledConnectionCount(sockets)).toBe(1);
   expect(member1.handlers.unreachable).toEqual([]);
   // The attempt fails after 5 s of silence.
   clock.advance(6000);
-  await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N2]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.unreachable, WAIT_OPTIONS).toEqual([N2]);
   member1.network.send([heartbeat(3)]);
-  await vi.waitFor(() => expect(sockets).toHaveLength(2), WAIT_OPTIONS);
+  await expect.poll(() => sockets, WAIT_OPTIONS).toHaveLength(2);
   expect(await settledConnectionCount(sockets)).toBe(2);
 });
 
@@ -430,9 +432,9 @@ test("after a dial attempt hangs, the next attempt goes to the next URL", async 
   const clock = new ManualClock();
   const [first, second] = [await startSilentPort(), await startSilentPort()];
   await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [first.url, second.url] }] });
-  await vi.waitFor(() => expect(first.sockets).toHaveLength(1), WAIT_OPTIONS);
+  await expect.poll(() => first.sockets, WAIT_OPTIONS).toHaveLength(1);
   clock.advance(6000);
-  await vi.waitFor(() => expect(second.sockets).toHaveLength(1), WAIT_OPTIONS);
+  await expect.poll(() => second.sockets, WAIT_OPTIONS).toHaveLength(1);
   expect(await settledConnectionCount(first.sockets)).toBe(1);
 });
 
@@ -440,9 +442,9 @@ test("a peer that dials in is redialed immediately, even while an earlier attemp
   const clock = new ManualClock();
   const { url, sockets } = await startSilentPort();
   const member1 = await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [url] }] });
-  await vi.waitFor(() => expect(sockets).toHaveLength(1), WAIT_OPTIONS);
+  await expect.poll(() => sockets, WAIT_OPTIONS).toHaveLength(1);
   openUnreadStream(member1, N2);
-  await vi.waitFor(() => expect(sockets).toHaveLength(2), WAIT_OPTIONS);
+  await expect.poll(() => sockets, WAIT_OPTIONS).toHaveLength(2);
   expect(await settledConnectionCount(sockets)).toBe(2);
 });
 
@@ -457,21 +459,23 @@ test("a redial waits until 100 ms after the previous dial", async () => {
   onTestFinished(() => void rejectingServer.close());
   const { port } = rejectingServer.address() as AddressInfo;
   await TestMember.start(N1, { clock, peers: [{ id: N2, peerUrls: [`http://127.0.0.1:${port}`] }] });
-  await vi.waitFor(() => expect(dials).toBe(2), WAIT_OPTIONS);
+  await expect.poll(() => dials, WAIT_OPTIONS).toBe(2);
   clock.advance(99);
   await new Promise((resolve) => setImmediate(resolve));
   expect(dials).toBe(2);
-  await vi.waitFor(() => {
-    clock.advance(1);
-    expect(dials).toBeGreaterThanOrEqual(4);
-  }, WAIT_OPTIONS);
+  await expect
+    .poll(() => {
+      clock.advance(1);
+      return dials;
+    }, WAIT_OPTIONS)
+    .toBeGreaterThanOrEqual(4);
 });
 
 test("a removed member learns of its removal from a 410 response", async () => {
   const member2 = await TestMember.start(N2);
   member2.handlers.removedIds.add(N1);
   const member1 = await TestMember.start(N1, { peers: [member2.address] });
-  await vi.waitFor(() => expect(member1.handlers.wasRemoved).toBe(true), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.wasRemoved, WAIT_OPTIONS).toBe(true);
 });
 
 test("a 410 response from another cluster does not count as a removal", async () => {
@@ -484,7 +488,7 @@ test("a 410 response from another cluster does not count as a removal", async ()
   onTestFinished(() => void otherClusterServer.close());
   const { port } = otherClusterServer.address() as AddressInfo;
   const member1 = await TestMember.start(N1, { peers: [{ id: N2, peerUrls: [`http://127.0.0.1:${port}`] }] });
-  await vi.waitFor(() => expect(dials).toBeGreaterThan(2), WAIT_OPTIONS);
+  await expect.poll(() => dials, WAIT_OPTIONS).toBeGreaterThan(2);
   expect(member1.handlers.wasRemoved).toBe(false);
 });
 
@@ -496,7 +500,7 @@ test("two members that share a URL are distinguished by their IDs", async () => 
   member1.network.addPeer({ id: N3, peerUrls: [member2.url] });
   await waitUntilConnected(member1, member2);
   member1.network.send([heartbeat(1), heartbeat(2, N3)]);
-  await vi.waitFor(() => expect(member1.handlers.unreachable).toEqual([N3]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.unreachable, WAIT_OPTIONS).toEqual([N3]);
   expect(commits(member2.handlers.received)).toEqual([1]);
   expect(member1.network.activeSinceMs(N3)).toBeUndefined();
   expect(member1.handlers.wasRemoved).toBe(false);
@@ -508,7 +512,7 @@ test("after a process pause, a peer counts as seen only once it sends a message"
   member1.network.afterPause();
   expect(member1.network.isSeenSincePause(N2)).toBe(false);
   member2.network.send([heartbeat(1, N1, N2)]);
-  await vi.waitFor(() => expect(member1.network.isSeenSincePause(N2)).toBe(true), WAIT_OPTIONS);
+  await expect.poll(() => member1.network.isSeenSincePause(N2), WAIT_OPTIONS).toBe(true);
 });
 
 test("a snapshot arrives complete, and is reported once and released once", async () => {
@@ -521,7 +525,7 @@ test("a snapshot arrives complete, and is reported once and released once", asyn
   };
   const body = snapshotBody(chunks);
   member1.network.sendSnapshot(snapshotMessage(), body);
-  await vi.waitFor(() => expect(member1.handlers.snapshotsSent).toEqual([{ id: N2, isDelivered: true }]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.snapshotsSent, WAIT_OPTIONS).toEqual([{ id: N2, isDelivered: true }]);
   expect(Buffer.concat(arrived).equals(Buffer.concat(chunks))).toBe(true);
   expect(body.released).toBe(1);
   expect(member2.handlers.received).toEqual([]);
@@ -546,17 +550,15 @@ test("a slow snapshot receiver applies backpressure to the sender", async () => 
   };
   member1.network.sendSnapshot(snapshotMessage(), body);
   let previousChunksRead = -1;
-  await vi.waitFor(
-    () => {
-      const isStalled = read > 0 && read === previousChunksRead;
-      previousChunksRead = read;
-      expect(isStalled).toBe(true);
-    },
-    { timeout: 60_000, interval: 100 },
-  );
+  const isStalled = (): boolean => {
+    const hasStalled = read > 0 && read === previousChunksRead;
+    previousChunksRead = read;
+    return hasStalled;
+  };
+  await expect.poll(isStalled, { timeout: 60_000, interval: 100 }).toBe(true);
   expect(read).toBeLessThan(32);
   receiverReady.resolve(undefined);
-  await vi.waitFor(() => expect(member1.handlers.snapshotsSent).toEqual([{ id: N2, isDelivered: true }]), WAIT_OPTIONS);
+  await expect.poll(() => member1.handlers.snapshotsSent, WAIT_OPTIONS).toEqual([{ id: N2, isDelivered: true }]);
 });
 
 test.each([
@@ -611,10 +613,7 @@ test.each([
 ])("a snapshot is reported as failed once, and released once, when %s", async (_name, transfer) => {
   const [member1, member2] = await connectedPair();
   const body = transfer(member1, member2);
-  await vi.waitFor(
-    () => expect(member1.handlers.snapshotsSent).toEqual([{ id: N2, isDelivered: false }]),
-    WAIT_OPTIONS,
-  );
+  await expect.poll(() => member1.handlers.snapshotsSent, WAIT_OPTIONS).toEqual([{ id: N2, isDelivered: false }]);
   expect(body.released).toBe(1);
   expect(member1.bugs).toEqual([]);
   expect(member2.bugs).toEqual([]);
@@ -641,9 +640,9 @@ test("replies to an unknown sender go to the URLs that it advertised", async () 
   const member1 = await TestMember.start(N1, { peers: [member2.address] });
   member2.handlers.unknownIds.add(N1);
   member1.network.send([heartbeat(1)]);
-  await vi.waitFor(() => expect(member2.handlers.received).toHaveLength(1), WAIT_OPTIONS);
+  await expect.poll(() => member2.handlers.received, WAIT_OPTIONS).toHaveLength(1);
   member2.network.send([heartbeat(2, N1, N2)]);
-  await vi.waitFor(() => expect(commits(member1.handlers.received)).toEqual([2]), WAIT_OPTIONS);
+  await expect.poll(() => commits(member1.handlers.received), WAIT_OPTIONS).toEqual([2]);
   expect(member2.network.streamsTo(N1)).toEqual([]);
 });
 
@@ -666,7 +665,7 @@ test.each([
 test("closing the network closes all streams, and a peer that is added later stays inactive", async () => {
   const [member1, member2] = await connectedPair();
   await member1.network.close();
-  await vi.waitFor(() => expect(member2.network.streamsTo(N1)).toEqual([]), WAIT_OPTIONS);
+  await expect.poll(() => member2.network.streamsTo(N1), WAIT_OPTIONS).toEqual([]);
   member1.network.send([heartbeat(1)]);
   member1.network.addPeer(member2.address);
   expect(member1.network.activeSinceMs(N2)).toBeUndefined();
@@ -688,7 +687,7 @@ test("a stream request has etcd's headers, and the ticket for records", async ()
     clock: new ManualClock(),
     peers: [{ id: N2, peerUrls: [`http://127.0.0.1:${port}`] }],
   });
-  await vi.waitFor(() => expect(requestLines).toHaveLength(16), WAIT_OPTIONS);
+  await expect.poll(() => requestLines, WAIT_OPTIONS).toHaveLength(16);
   const headers = [
     "X-Server-From: 9ee4bcfe6709567f",
     "X-Server-Version: 3.6.16",

@@ -1,4 +1,4 @@
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { hexId } from "../../../server/base/ids.ts";
 import { readSmallFile } from "../../../server/files/durable-file.ts";
 import { KnownLogs, MAX_REMOVED_LOGS } from "../../../server/data-dir/safeguards/known-logs.ts";
@@ -44,8 +44,9 @@ test("the file of the peers' logs keeps the initial members, the current ones an
     network.removePeer(id);
   }
   const kept = [current, initial, ...passing.slice(-MAX_REMOVED_LOGS)].map(hexId);
-  await vi.waitFor(async () => {
+  const savedIds = async () => {
     const { applied } = JSON.parse((await readSmallFile(disk, "/member/peers.json")) ?? "{}") as { applied: object };
-    expect(Object.keys(applied)).toEqual(kept);
-  });
+    return Object.keys(applied);
+  };
+  await expect.poll(savedIds).toEqual(kept);
 });

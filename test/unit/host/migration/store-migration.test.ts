@@ -113,7 +113,7 @@ describe("a store of an older format", () => {
     for (; !existsSync(join(folder, "checksums")); steps++) {
       disk.mockResolvedValueOnce(true);
       const { store } = await openAsMember(folder);
-      await vi.waitUntil(() => disk.mock.calls.length > 1 || existsSync(join(folder, "checksums")), 20_000);
+      await expect.poll(() => disk.mock.calls.length > 1 || existsSync(join(folder, "checksums"))).toBe(true);
       await store.close();
       disk.mockClear();
       const tool = await openDiskStore(folder);
