@@ -63,7 +63,7 @@ test("the probes leave no line in the log of a member, with or without TLS, or i
   const sizes = members.map(({ logPath }) => readFileSync(logPath, "utf8").length);
   // etcd warns of a TLS handshake that takes 10 s.
   await sleep(12_000);
-  await gateway[Symbol.asyncDispose]();
+  await gateway.kill();
   await sleep(500);
   const lines = members.flatMap(({ logPath }, index) => readFileSync(logPath, "utf8").slice(sizes[index]).split("\n"));
   // A member logs its versions and its storage for some seconds after its start.

@@ -66,17 +66,17 @@ export class MemoryClient {
     const { resourceVersion, labelSelector = "" } = options;
     const request = requestOf("watch", kind, options, {}, { resourceVersion, labelSelector });
     const queue: WatchEvent[] = [];
-    let wake = (): void => undefined;
+    let wake: (() => void) | undefined;
     const send = (event: WatchEvent): void => {
       queue.push(event);
-      wake();
+      wake?.();
     };
     const stop = withKubeErrors(() => {
       this.#kube.authorize(request);
       return this.#kube.watch(request, send);
     });
     this.#queues.add(queue);
-    signal.addEventListener("abort", () => wake());
+    signal.addEventListener("abort", () => wake?.());
     try {
       while (!signal.aborted) {
         const event = queue.shift();
