@@ -1,6 +1,12 @@
 import type { Clock, Timer } from "../../ports/clock.ts";
 import { COMPATIBILITIES, type Compatibility } from "../../base/compatibility.ts";
-import { formatStoredVersion, isOlderVersion, type MinorVersion, parsePeerVersion, parseStoredVersion } from "../../base/minor-version.ts";
+import {
+  formatStoredVersion,
+  isOlderVersion,
+  type MinorVersion,
+  parsePeerVersion,
+  parseStoredVersion,
+} from "../../base/minor-version.ts";
 import { newerOf } from "../../cluster/entry-version.ts";
 import { UNDECIDED_CLUSTER_VERSION } from "../../cluster/storage-version.ts";
 import { LEADER_WORK_CONTEXT, type RequestContext } from "../proposals.ts";
