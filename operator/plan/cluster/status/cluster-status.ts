@@ -8,6 +8,7 @@ import { runbookSuffix } from "../../../types/cluster/runbook.ts";
 import { truncateMessage } from "../../backup/status-message.ts";
 import type { BackupReadiness } from "../../backup/backup-readiness.ts";
 import { clusterConditions } from "./cluster-conditions.ts";
+import { sortVersions } from "../../../types/version-order.ts";
 import type { Decision } from "../decision.ts";
 import { currentLeader } from "../member-pod.ts";
 import { damageCondition } from "./damage-condition.ts";
@@ -225,13 +226,4 @@ function operationStatus({ type, phase, target, memberId, podUid, startedMs, att
     startedAt: timestamp(startedMs),
     attempt,
   };
-}
-
-/** Sorts versions numerically, so that 0.10.0 comes after 0.9.0. */
-function sortVersions(versions: readonly string[]): readonly string[] {
-  return versions.toSorted((a, b) => {
-    const [left, right] = [a, b].map((version) => version.split(/[.-]/).map(Number));
-    const index = left?.findIndex((part, position) => part !== right?.[position]) ?? -1;
-    return index < 0 ? 0 : (left?.[index] ?? 0) - (right?.[index] ?? 0);
-  });
 }
