@@ -9,16 +9,15 @@ import { layoutOf, storeNames } from "../integration/promises/data-layout.ts";
 import { listInterfaces, PROMISED_INTERFACES_PATH } from "../integration/promises/interfaces.ts";
 import { archive } from "../integration/promises/kinds/backups.ts";
 import { expectSitesResume, startSwitchedSites } from "../integration/promises/kinds/sites.ts";
-import { startAll } from "../integration/promises/kinds/socket-members.ts";
 import { startBuiltMember } from "../integration/promises/members.ts";
 import { LAST_RELEASE } from "../integration/promises/releases.ts";
 import { readContents, SAMPLE_FLAGS, writeSample } from "../integration/promises/sample-data.ts";
 import { enterTempFolder } from "../integration/promises/sample.ts";
-import { atEnd } from "../support/harness/lifetime.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
-import { Cluster, type ClusterMember } from "../support/members/cluster.ts";
+import { startAll, type Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { makeLeader } from "../support/members/leadership.ts";
 import { asEtcd36, serverBinary } from "../support/members/server-binary.ts";
+import { startCluster } from "../support/members/start-members.ts";
 import { waitUntil } from "../support/time/wait-until.ts";
 
 /** These tests run the last release beside the current build. Run them with `npm run verify -- promises`. */
@@ -63,9 +62,7 @@ test("the release refuses the current format with a clear message, and leaves th
 });
 
 test("the release shares a cluster with a migrated and a new member, and each of the three sends snapshots to the others", async () => {
-  const cluster = await Cluster.create({ binary: etcdOf(released), size: 2, flags: SAMPLE_FLAGS });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
+  const cluster = await startCluster({ binary: etcdOf(released), size: 2, flags: SAMPLE_FLAGS });
   await writeSample(cluster.member(0).client, "old");
   await cluster.member(1).stop();
   cluster.member(1).useProgram(etcdOf(repositoryRoot).command[0]);
@@ -98,14 +95,12 @@ test("a primary and a standby are upgraded one member at a time, and switch over
 /** Asks the one upgraded member of three to remove another, which takes a joint change and the third member's vote. */
 async function expectJointChangeCompletes(isLedByRelease: boolean): Promise<void> {
   const old = etcdOf(released);
-  const cluster = await Cluster.create({
+  const cluster = await startCluster({
     binary: asEtcd36(serverBinary("kvorum")),
     firstBinaries: [old, old],
     size: 3,
     flags: ["--strict-reconfig-check=false"],
   });
-  atEnd(() => cluster.destroy());
-  await cluster.start();
   const [removed, kept, upgraded] = cluster.members;
   await makeLeader(cluster.members, isLedByRelease ? kept : upgraded);
   const ID = (await removed.client.status()).header?.memberId;

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { ClusterMember } from "../../support/members/cluster.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
+import { startServer } from "../../support/members/start-members.ts";
+import type { ClusterMember } from "../../support/members/cluster.ts";
 import { ManualOperator } from "../../support/operator/manual-operator.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { Pod, type PodCluster } from "../../support/operator/pod.ts";
@@ -13,27 +13,12 @@ export const CLUSTER_UID = "7c0e1a52-93b4-4d6f-8a21-5e9f0c3d7b18";
  * Starts the `etcd` program of the built source tree at `root` as a single-member cluster. Its data directory is `data`
  * in `folder`.
  */
-export async function startBuiltMember(
+export function startBuiltMember(
   root: string,
   folder = tempFolder(),
   ...flags: readonly string[]
 ): Promise<ClusterMember> {
-  const [clientUrl = "", peerUrl = ""] = (await freePorts(2)).map((port) => `http://127.0.0.1:${String(port)}`);
-  const command = [
-    join(root, "dist/bin/etcd"),
-    `--data-dir=${join(folder, "data")}`,
-    `--listen-client-urls=${clientUrl}`,
-    `--advertise-client-urls=${clientUrl}`,
-    `--listen-peer-urls=${peerUrl}`,
-    `--initial-advertise-peer-urls=${peerUrl}`,
-    `--initial-cluster=default=${peerUrl}`,
-    ...flags,
-  ];
-  const member = new ClusterMember({ name: "default", folder, clientUrl, peerUrl, listenPeerUrl: peerUrl, command });
-  killAtEnd(member);
-  member.start();
-  await member.ready();
-  return member;
+  return startServer([join(root, "dist/bin/etcd")], join(folder, "data"), flags);
 }
 
 /** Runs a program of a built tree, and returns its output. */
@@ -65,8 +50,5 @@ export async function bootstrapPod(
 }
 
 export function killAtEnd(member: ClusterMember): void {
-  atEnd(async () => {
-    member.client.close();
-    await member.kill();
-  });
+  atEnd(() => member.discard());
 }

@@ -5,11 +5,11 @@ import { connect, type IncomingHttpHeaders } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
-import { ClusterMember } from "../../support/members/cluster.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { startProcess } from "../../support/processes/start-process.ts";
 import { bootstrapPod, startBuiltMember } from "./members.ts";
 
 /** Routes that the sources do not spell out as one string. */
@@ -155,11 +155,8 @@ async function startOperator(root: string): Promise<string> {
 async function startProgram(command: (address: string, folder: string) => readonly string[]): Promise<string> {
   const [address, folder] = [`127.0.0.1:${String((await freePorts(1))[0])}`, tempFolder()];
   const url = `http://${address}`;
-  const urls = { clientUrl: url, peerUrl: url, listenPeerUrl: url };
-  const program = new ClusterMember({ name: address, folder, ...urls, command: command(address, folder) });
-  program.start();
-  atEnd(() => program.kill());
+  const program = startProcess(command(address, folder));
   await waitUntil(`${address} answers`, async () => (program.isRunning ? fetch(url).catch(() => undefined) : "exited"));
-  if (!program.isRunning) throw new Error(`${command(address, folder).join(" ")} exited:\n${program.lastLog()}`);
+  if (!program.isRunning) throw new Error(`${program.name} exited:\n${program.lastLog()}`);
   return url;
 }

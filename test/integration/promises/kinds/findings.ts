@@ -56,7 +56,5 @@ async function saveFinding(root: string, suffix: string, value: string): Promise
   await waitUntil("the finding is saved", () => findText(member.dataDir, "verification.json", file));
   await member.kill();
   writeFileSync(file, intact);
-  // The next member must not be credited with this one's report.
-  writeFileSync(member.logPath, "");
   return found;
 }

@@ -4,13 +4,13 @@ import { expect } from "vitest";
 import { must } from "../../../../server/base/assert.ts";
 import { KV, Maintenance } from "../../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../../support/clients/etcd-client.ts";
-import type { ClusterMember } from "../../../support/members/cluster.ts";
+import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
 import { agreedLeader } from "../../../support/members/leadership.ts";
 import { filesEndingWith } from "../../../support/storage/damaged-files.ts";
 import { storeNames } from "../data-layout.ts";
 import { writeSample } from "../sample-data.ts";
 import type { SampleKind } from "../sample.ts";
-import { socketMembers, startAll } from "./socket-members.ts";
+import { socketMembers } from "./socket-members.ts";
 
 /** The large writes must not cause an election on a slow machine. */
 const SLOW_ELECTIONS = "--election-timeout=3000";

@@ -1,11 +1,11 @@
 import { expect } from "vitest";
 import { Membership } from "../../../../server/proto/gen/kvorum_membership_pb.js";
-import type { ClusterMember } from "../../../support/members/cluster.ts";
+import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
 import { agreedLeader } from "../../../support/members/leadership.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
 import { readContents, writeSample } from "../sample-data.ts";
 import type { SampleKind } from "../sample.ts";
-import { socketMembers, startAll } from "./socket-members.ts";
+import { socketMembers } from "./socket-members.ts";
 
 /** One voter and one member of a standby. The second member is the voter after an odd number of switchovers. */
 export interface Sites {
