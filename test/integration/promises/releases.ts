@@ -5,6 +5,3 @@ import type { BuildableCommit } from "./built-release.ts";
  * its interfaces: `npm test -- test/package/releases --update`.
  */
 export const LAST_RELEASE: BuildableCommit = { name: "b60c2525", commit: "b60c25256516a9f82476b1953d998d41e3c0f72f" };
-
-/** The releases that tests may build. */
-export const RELEASES: readonly BuildableCommit[] = [LAST_RELEASE];
