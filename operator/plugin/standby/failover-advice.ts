@@ -31,7 +31,8 @@ export function fencePlan(site: Site, old: OldSite, flags: Flags): string {
   return [
     `This cannot fence ${other}, because ${old}.`,
     `Make sure that it accepts no writes: keep its machines off or isolated. ${clients}`,
-    laterFence(site, flags),
+    // Only `spec.partner` has the namespace in which a later command would look for the old site.
+    ...(site.cluster.spec.partner ? [laterFence(site, flags)] : []),
   ].join("\n");
 }
 

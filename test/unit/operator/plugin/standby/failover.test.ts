@@ -41,7 +41,10 @@ test.each([
 describe("the request of a failover", () => {
   test("needs no spec.partner in a site that is still a standby", async () => {
     loseQuorum("Standby", CUT_OFF, { partner: undefined });
-    expect((await run("failover west -y --no-wait")).code).toBe(0);
+    const { code, stdout, stderr } = await run("failover west -y --no-wait");
+    expect(code).toBe(0);
+    expect(stdout + stderr).toContain("This cannot fence");
+    expect(stdout + stderr).not.toContain("fence it with");
     expect(west.cluster.spec.recovery.member).toBe("west-0");
   });
 
