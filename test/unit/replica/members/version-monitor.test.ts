@@ -26,7 +26,7 @@ function peerVersion(etcdserver: string, kvorum?: string): PeerVersion {
 function monitorWith(
   versions: readonly (PeerVersion | undefined)[],
   names: readonly string[] = ["m1", "m2", "m3"],
-  confirmation?: ConstructorParameters<typeof Leadership>[0],
+  confirmation?,
 ) {
   const { machine } = new TestMachine({ compatibility: COMPATIBILITIES["3.6"] });
   names.forEach((name, position) => {
