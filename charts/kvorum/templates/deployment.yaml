@@ -49,8 +49,9 @@ spec:
             - --leader-elect={{ .Values.leaderElection }}
             - --concurrency={{ .Values.concurrency }}
             - --log-level={{ .Values.logLevel }}
-            {{- with .Values.clusterDomain }}
-            - --cluster-domain={{ . }}
+            {{- /* The flag is omitted for the default domain, because it would override a variable in extraEnv. */}}
+            {{- if and .Values.clusterDomain (ne .Values.clusterDomain "cluster.local") }}
+            - --cluster-domain={{ .Values.clusterDomain }}
             {{- end }}
             {{- if $openShift }}
             - --assigned-user-ids=true

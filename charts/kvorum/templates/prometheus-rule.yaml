@@ -10,7 +10,8 @@
     {{- $page := trimPrefix "docs/" .annotations.runbook_url }}
     {{- $_ := set .annotations "runbook_url" (printf "%s/%s" ($values.docsUrl | default "docs" | trimSuffix "/") $page) }}
     {{- if eq .alert "KvorumBackupTooOld" }}
-      {{- $_ := set . "expr" (replace "26 * 3600" (printf "%v * 3600" $values.maxBackupAgeHours) .expr) }}
+      {{- $hours := required "set prometheusRule.maxBackupAgeHours" $values.maxBackupAgeHours }}
+      {{- $_ := set . "expr" (replace "26 * 3600" (printf "%v * 3600" $hours) .expr) }}
     {{- end }}
     {{- $_ := set . "labels" (merge (dict) ($values.alertLabels | default dict) .labels) }}
     {{- $rules = append $rules . }}

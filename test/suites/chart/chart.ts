@@ -49,6 +49,11 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ],
   ["OpenShift", ["openShift=true"], /^(?![^]*runAsUser: )[^]*--assigned-user-ids=true\n/],
   ["another cluster domain", ["clusterDomain=corp.example"], /- --cluster-domain=corp.example\n/],
+  [
+    "a cluster domain in the environment, which a flag would override",
+    ["extraEnv[0].name=KVORUM_OPERATOR_CLUSTER_DOMAIN,extraEnv[0].value=corp.example"],
+    /^(?![^]*--cluster-domain)[^]*value: corp.example\n/,
+  ],
   ["another user", ["podSecurityContext.runAsUser=1000660000"], /runAsGroup: 1000660000\n\s+runAsUser: 1000660000\n/],
   [
     "only an fsGroup on OpenShift",
@@ -120,6 +125,7 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
   ["logLevel=loud", "logLevel"],
   ["podMonitor.enable=true", "enable"],
   ["prometheusRule.enabled=true,prometheusRule.disabled={KvorumNoLeder}", "KvorumNoLeder"],
+  ["prometheusRule.enabled=true,prometheusRule.maxBackupAgeHours=null", "maxBackupAgeHours"],
   ["image.digest=latest", "digest"],
   ["podSecurityContext.runAsUser=0", "runAsUser"],
   ["commonLabels.app\\.kubernetes\\.io/name=other", "app.kubernetes.io/name"],
