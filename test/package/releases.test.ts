@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { Cluster as ClusterService, Maintenance } from "../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "../../server/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
@@ -68,8 +68,7 @@ test("the release shares a cluster with a migrated and a new member, and each of
   cluster.member(1).useProgram(etcdOf(repositoryRoot).command[0]);
   await cluster.start();
   await addMember(cluster);
-  // The first leader keeps the log for the member that has just joined, so it would send no snapshot.
-  for (const sender of cluster.members.toReversed()) {
+  for (const sender of cluster.members) {
     for (const receiver of cluster.members.filter((member) => member !== sender)) {
       await sendSnapshot(cluster, sender, receiver);
       const [first, ...others] = await Promise.all(cluster.members.map(({ client }) => readContents(client)));
@@ -128,8 +127,10 @@ async function addMember(cluster: Cluster): Promise<void> {
 
 /** Makes `sender` the leader, and lets `receiver` fall so far behind that it installs a snapshot as a new store. */
 async function sendSnapshot(cluster: Cluster, sender: ClusterMember, receiver: ClusterMember): Promise<void> {
-  const targetID = (await sender.client.status()).header?.memberId;
-  await (await cluster.leader()).client.call(Maintenance.method.moveLeader, { targetID });
+  // The sender keeps its log for the last receiver until that one reports its position, and would send no snapshot.
+  await sender.stop();
+  await cluster.start();
+  await makeLeader(cluster.members, sender);
   await receiver.stop();
   const storesBefore = storeNames(receiver);
   await writeSample(sender.client, `${sender.name}-${receiver.name}`);
