@@ -70,7 +70,7 @@ function applyCall(listings: Map<string, Inode>[], call: string, text: string, [
     listing.set(basename(must(other).toString()), must(inode));
     listing.delete(name);
   } else if (call.startsWith("unlink")) listing.delete(name);
-  else if (call === "write") {
+  else if (call === "write" || (call === "pwrite64" && text.includes(`, ${String(inode?.bytes.length)}) = `))) {
     must(inode).bytes = Buffer.concat([must(inode).bytes, must(other)]);
     return listings;
   } else if (call.endsWith("sync")) {
