@@ -179,6 +179,8 @@ test("backups in a cold storage tier or with a wrong manifest stop neither the a
     await put(cluster, key);
     backups.push(await cluster.backUp());
   }
+  // The last write needs a segment of its own.
+  await cluster.archived();
   const revision = await put(cluster, "d");
   await cluster.archived();
   await first.stop();

@@ -44,7 +44,7 @@ test("the advice for a standby's only survivor keeps the writes that only its WA
   };
   const wal = join(server.dataDir, "member/wal");
   renameSync(wal, `${wal}.away`);
-  expect(restore(join(server.folder, "without-wal")).stderr).toContain("put it back where the member had it");
+  expect(restore(join(server.folder, "without-wal")).stderr).toMatch(/has lost its WAL.*Nothing was restored/);
   renameSync(`${wal}.away`, wal);
   const restored = join(server.folder, "restored");
   expect(restore(restored)).toMatchObject({ status: 0, stderr: expect.not.stringContaining("warn") as string });
