@@ -59,7 +59,11 @@ test.concurrent(
     for (const member of [stuck, leader]) member.start();
     await stuck.logged("sending clients away");
     // A failed snapshot makes the leader try a transfer, which can fail a write.
-    const putLarge = () => waitUntil("a write is committed", () => leader.client.put("large", "x".repeat(MIB), 30_000));
+    const putLarge = () =>
+      waitUntil("a write is committed", () => {
+        if (!leader.isRunning) throw new Error(`the leader has exited:\n${leader.lastLog()}`);
+        return leader.client.put("large", "x".repeat(MIB), 30_000);
+      });
     // This is more than a follower accepts ahead of its state while it catches up.
     for (let count = 0; count < 40; count++) await putLarge();
     expect(stuck.lineWith("applied snapshot")).toBeUndefined();
