@@ -2268,12 +2268,16 @@ spec:
                   type: object
                   description: Rebuilds a cluster from one member after a permanent loss of quorum. On a standby, this is the failover. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.
                   required:
-                    - member
                     - quorumLostAt
                   properties:
                     member:
                       type: string
-                      description: The pod whose data the cluster keeps.
+                      description: The pod whose data the cluster keeps. Defaults to the one with the newest data.
+                      minLength: 1
+                      maxLength: 63
+                    insteadOf:
+                      type: string
+                      description: If another pod has newer data than member, the recovery waits until this field names that pod.
                       minLength: 1
                       maxLength: 63
                     quorumLostAt:
@@ -2406,13 +2410,31 @@ spec:
                       description: For a recovery, the digest of the spec.recovery that requested it.
                     volumes:
                       type: array
-                      description: For a recovery, the ordinals of the members that were not running, or whose logs may go beyond their backups. Their volumes are backed up first.
+                      description: The ordinals whose volumes may have data that no backup has. Each is backed up before its data is replaced.
                       maxItems: 32
                       items:
                         type: integer
                         format: int64
                         description: A pod ordinal.
                       x-kubernetes-list-type: atomic
+                    replacedStoreRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: The EtcdBackupStore that receives those backups, if it is not the snapshot's.
+                    ordinal:
+                      type: integer
+                      format: int64
+                      description: The ordinal of the volume that receives the snapshot, once it is chosen.
                     promotes:
                       type: string
                       maxLength: 4096
@@ -2464,6 +2486,110 @@ spec:
                       type: string
                       maxLength: 4096
                       description: The incarnation that the volumes belonged to before the restore, if it was not this object's UID.
+                seeding:
+                  type: object
+                  description: Present while the operator creates, restores or recovers the cluster, or fails over.
+                  required:
+                    - cause
+                    - source
+                    - phase
+                  properties:
+                    cause:
+                      type: string
+                      description: Why the operator starts a cluster from one member. A recovery of a standby is a Failover.
+                      enum:
+                        - Create
+                        - Restore
+                        - Recovery
+                        - Failover
+                    source:
+                      type: string
+                      description: "What the first member starts with: nothing, a snapshot in a store, or the data on its own volume."
+                      enum:
+                        - Empty
+                        - Snapshot
+                        - Volume
+                    phase:
+                      type: string
+                      description: "Stop: the pods stop. Preserve: Jobs back up volumes. Prepare: the new data is written. Permit: the first member starts. Serve: it has started. Retire: it serves, and the old volumes are backed up and deleted. RollBack: the previous data returns."
+                      enum:
+                        - Stop
+                        - Preserve
+                        - Prepare
+                        - Permit
+                        - Serve
+                        - Retire
+                        - RollBack
+                    parent:
+                      type: object
+                      description: The cluster whose data the first member started with, if the operator knows it.
+                      required:
+                        - clusterID
+                      properties:
+                        clusterID:
+                          type: string
+                          maxLength: 4096
+                          description: The ID of that cluster, in hex.
+                        revision:
+                          type: integer
+                          format: int64
+                          description: The last revision of that cluster that the data includes.
+                        member:
+                          type: string
+                          maxLength: 4096
+                          description: For a recovery or a failover, the pod that had the data.
+                lineage:
+                  type: object
+                  description: Where the data of status.clusterID came from. Absent if the cluster has adopted or joined its data.
+                  required:
+                    - cause
+                  properties:
+                    cause:
+                      type: string
+                      description: Why the operator starts a cluster from one member. A recovery of a standby is a Failover.
+                      enum:
+                        - Create
+                        - Restore
+                        - Recovery
+                        - Failover
+                    parent:
+                      type: object
+                      description: The cluster whose data the first member started with, if the operator knows it.
+                      required:
+                        - clusterID
+                      properties:
+                        clusterID:
+                          type: string
+                          maxLength: 4096
+                          description: The ID of that cluster, in hex.
+                        revision:
+                          type: integer
+                          format: int64
+                          description: The last revision of that cluster that the data includes.
+                        member:
+                          type: string
+                          maxLength: 4096
+                          description: For a recovery or a failover, the pod that had the data.
+                replacedData:
+                  type: object
+                  description: The snapshot of the data that the last in-place restore or recovery has replaced.
+                  required:
+                    - restoreUID
+                    - backup
+                    - revision
+                  properties:
+                    restoreUID:
+                      type: string
+                      maxLength: 4096
+                      description: The UID of the EtcdRestore, or a unique name for a recovery.
+                    backup:
+                      type: string
+                      maxLength: 4096
+                      description: The EtcdBackup with the most advanced replaced data. Restore it to bring that data back.
+                    revision:
+                      type: integer
+                      format: int64
+                      description: The revision of that backup.
                 archiveTail:
                   type: object
                   description: How far the last in-place restore or recovery has appended the stopped members' writes to the cluster's archives.
@@ -2551,7 +2677,7 @@ spec:
                   description: After a failover in place, the UID of the PVC that keeps the standby's data until a second member has it.
                 lastFailover:
                   type: object
-                  description: The last failover that has made this site the primary.
+                  description: The last failover that the data descends from. A restore in place removes it.
                   required:
                     - formerClusterID
                   properties:
@@ -2562,7 +2688,7 @@ spec:
                     revision:
                       type: integer
                       format: int64
-                      description: The last revision that the promoted member had. Absent after a failover through a store.
+                      description: The last revision of that cluster that the data includes.
                 takeOver:
                   type: object
                   description: The state of the takeover. Absent until its checks have passed.

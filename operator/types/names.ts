@@ -34,6 +34,8 @@ export const LABELS = {
    * `spec.access.metrics`.
    */
   monitoring: "kvorum.io/monitoring",
+  /** On an EtcdBackup, with the value "true": it has data that a restore, a recovery or a rejoin replaces. */
+  replacedData: "kvorum.io/replaced-data",
   /** The EtcdBackup that a Job belongs to. */
   backup: "kvorum.io/backup",
   /** The EtcdBackupSchedule that created an EtcdBackup. */

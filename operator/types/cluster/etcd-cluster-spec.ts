@@ -112,9 +112,20 @@ const RECOVERY = {
   type: "object",
   description:
     "Rebuilds a cluster from one member after a permanent loss of quorum. On a standby, this is the failover. Writes that this member does not have are lost. The RecoveryPossible condition shows the values to set.",
-  required: ["member", "quorumLostAt"],
+  required: ["quorumLostAt"],
   properties: {
-    member: { type: "string", description: "The pod whose data the cluster keeps.", minLength: 1, maxLength: 63 },
+    member: {
+      type: "string",
+      description: "The pod whose data the cluster keeps. Defaults to the one with the newest data.",
+      minLength: 1,
+      maxLength: 63,
+    },
+    insteadOf: {
+      type: "string",
+      description: "If another pod has newer data than member, the recovery waits until this field names that pod.",
+      minLength: 1,
+      maxLength: 63,
+    },
     quorumLostAt: {
       type: "string",
       format: "date-time",

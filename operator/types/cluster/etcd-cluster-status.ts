@@ -9,6 +9,7 @@ import { IMPAIRMENTS } from "./fault-report.ts";
 import { MEMBER_PROGRESS } from "./member-progress.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
 import { PARTNER_STATUS } from "../cluster-spec/partner-schema.ts";
+import { LINEAGE, REPLACED_DATA_FIELDS, SEEDING } from "./seeding-schema.ts";
 
 const OPERATION = {
   type: "object",
@@ -40,11 +41,13 @@ const RESTORING = {
     volumes: {
       type: "array",
       description:
-        "For a recovery, the ordinals of the members that were not running, or whose logs may go beyond their backups. Their volumes are backed up first.",
+        "The ordinals whose volumes may have data that no backup has. Each is backed up before its data is replaced.",
       maxItems: 32,
       items: int64("A pod ordinal."),
       "x-kubernetes-list-type": "atomic",
     },
+    replacedStoreRef: referenceTo("The EtcdBackupStore that receives those backups, if it is not the snapshot's."),
+    ordinal: int64("The ordinal of the volume that receives the snapshot, once it is chosen."),
     promotes: text("For a failover in place, the pod whose volume becomes the new cluster. There is no snapshot then."),
     keeps: text("For a failover in place, the pod whose old volume stays until a second member has the data."),
     compared: {
@@ -199,17 +202,28 @@ export const ETCD_CLUSTER_STATUS = {
       "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
     ),
     restoring: RESTORING,
+    seeding: SEEDING,
+    lineage: LINEAGE,
+    replacedData: {
+      type: "object",
+      description: "The snapshot of the data that the last in-place restore or recovery has replaced.",
+      required: ["restoreUID", "backup", "revision"],
+      properties: {
+        restoreUID: text("The UID of the EtcdRestore, or a unique name for a recovery."),
+        ...REPLACED_DATA_FIELDS,
+      },
+    },
     archiveTail: ARCHIVE_TAIL,
     oldCopyUID: text(
       "After a failover in place, the UID of the PVC that keeps the standby's data until a second member has it.",
     ),
     lastFailover: {
       type: "object",
-      description: "The last failover that has made this site the primary.",
+      description: "The last failover that the data descends from. A restore in place removes it.",
       required: ["formerClusterID"],
       properties: {
         formerClusterID: text("The ID of the cluster whose standby this site was, in hex."),
-        revision: int64("The last revision that the promoted member had. Absent after a failover through a store."),
+        revision: int64("The last revision of that cluster that the data includes."),
       },
     },
     takeOver: TAKE_OVER_STATUS,

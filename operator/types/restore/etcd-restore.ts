@@ -8,6 +8,7 @@ import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
 import { int64, text, time } from "../schema/status-fields.ts";
 import { JOB_PROGRESS } from "../jobs/job-progress.ts";
+import { REPLACED_DATA_FIELDS } from "../cluster/seeding-schema.ts";
 
 const SOURCE = {
   type: "object",
@@ -87,6 +88,22 @@ export const ETCD_RESTORE_SPEC = {
         "Restore into an existing EtcdCluster and replace its data. The cluster keeps its name, Services and spec, and is unavailable during the restore. The template is ignored.",
       default: false,
     },
+    replacedData: {
+      type: "object",
+      description:
+        "What a restore in place does with the cluster's current data. By default, it saves a snapshot in the source's store, and fails if that is not possible.",
+      properties: {
+        storeRef: referenceTo("The EtcdBackupStore that receives the snapshot."),
+        discard: { type: "boolean", description: "If true, deletes the current data without a snapshot." },
+      },
+      "x-kubernetes-validations": [
+        {
+          rule: "!has(self.storeRef) || !has(self.discard) || !self.discard",
+          message:
+            "set replacedData.storeRef to save the current data, or replacedData.discard to delete it, but not both",
+        },
+      ],
+    },
     bumpRevision: {
       type: "boolean",
       description:
@@ -101,7 +118,7 @@ export const ETCD_RESTORE_SPEC = {
   },
   "x-kubernetes-validations": [
     {
-      rule: "self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace && (has(self.bumpRevision) && self.bumpRevision) == (has(oldSelf.bumpRevision) && oldSelf.bumpRevision)",
+      rule: "self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace && (has(self.bumpRevision) && self.bumpRevision) == (has(oldSelf.bumpRevision) && oldSelf.bumpRevision) && has(self.replacedData) == has(oldSelf.replacedData) && (!has(self.replacedData) || self.replacedData == oldSelf.replacedData)",
       message: "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created",
     },
   ],
@@ -138,6 +155,12 @@ export const ETCD_RESTORE_STATUS = {
       },
     },
     restoredRevision: int64("The revision at which the restored cluster started."),
+    replacedData: {
+      type: "object",
+      description: "The snapshot of the data that a restore in place has replaced.",
+      required: ["backup", "revision"],
+      properties: REPLACED_DATA_FIELDS,
+    },
     startedAt: time("When the restore started."),
     completedAt: time("When the restore completed."),
     progress: JOB_PROGRESS,

@@ -139,6 +139,30 @@ spec:
                   type: boolean
                   description: Restore into an existing EtcdCluster and replace its data. The cluster keeps its name, Services and spec, and is unavailable during the restore. The template is ignored.
                   default: false
+                replacedData:
+                  type: object
+                  description: What a restore in place does with the cluster's current data. By default, it saves a snapshot in the source's store, and fails if that is not possible.
+                  properties:
+                    storeRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: The EtcdBackupStore that receives the snapshot.
+                    discard:
+                      type: boolean
+                      description: If true, deletes the current data without a snapshot.
+                  x-kubernetes-validations:
+                    - rule: "!has(self.storeRef) || !has(self.discard) || !self.discard"
+                      message: set replacedData.storeRef to save the current data, or replacedData.discard to delete it, but not both
                 bumpRevision:
                   type: boolean
                   description: Starts the new cluster one billion revisions above the snapshot, and marks the older revisions as compacted. Set it if the original cluster's clients will use the new one, so that they list again. A restore in place always does this.
@@ -2135,7 +2159,7 @@ spec:
                       unhealthyPodEvictionPolicy: AlwaysAllow
                     deletionPolicy: Retain
               x-kubernetes-validations:
-                - rule: self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace && (has(self.bumpRevision) && self.bumpRevision) == (has(oldSelf.bumpRevision) && oldSelf.bumpRevision)
+                - rule: self.source == oldSelf.source && self.clusterName == oldSelf.clusterName && self.template == oldSelf.template && self.inPlace == oldSelf.inPlace && (has(self.bumpRevision) && self.bumpRevision) == (has(oldSelf.bumpRevision) && oldSelf.bumpRevision) && has(self.replacedData) == has(oldSelf.replacedData) && (!has(self.replacedData) || self.replacedData == oldSelf.replacedData)
                   message: "an EtcdRestore is immutable: create another one, or edit the EtcdCluster that it created"
             status:
               type: object
@@ -2213,6 +2237,21 @@ spec:
                   type: integer
                   format: int64
                   description: The revision at which the restored cluster started.
+                replacedData:
+                  type: object
+                  description: The snapshot of the data that a restore in place has replaced.
+                  required:
+                    - backup
+                    - revision
+                  properties:
+                    backup:
+                      type: string
+                      maxLength: 4096
+                      description: The EtcdBackup with the most advanced replaced data. Restore it to bring that data back.
+                    revision:
+                      type: integer
+                      format: int64
+                      description: The revision of that backup.
                 startedAt:
                   type: string
                   format: date-time

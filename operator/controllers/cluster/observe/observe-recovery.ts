@@ -23,7 +23,7 @@ export function observeRecovery(
   const { recovery } = cluster.spec;
   if (!recovery) return undefined;
   // The survivor's backup still matters after its pod has stopped.
-  const survivor = ordinalOfPod(cluster.metadata.name, recovery.member);
+  const survivor = ordinalOfPod(cluster.metadata.name, recovery.member ?? "");
   const ordinals = new Set([...pods.map(({ ordinal }) => ordinal), ...(survivor === undefined ? [] : [survivor])]);
   const backups = [...ordinals].flatMap((ordinal) => {
     const backup = findSurvivorBackup(dependencies, cluster, ordinal);
@@ -40,7 +40,7 @@ export function observeRecovery(
     recovery.storeRef && dependencies.informers.stores.get(keyText({ namespace, name: recovery.storeRef.name }));
   const problem = store && imageProblem(dependencies, cluster, store);
   return {
-    member: recovery.member,
+    member: recovery.member ?? "",
     isCurrent: id !== undefined,
     ...(!recovery.storeRef && { isInPlace: true }),
     ...(problem && { imageProblem: problem.message }),
