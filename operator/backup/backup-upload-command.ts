@@ -27,6 +27,8 @@ export interface BackupUploadFlags extends StoreFlags {
   readonly clusterId?: string | undefined;
   /** Whether to take the snapshot from the member even if it has no quorum. */
   readonly alone?: boolean;
+  /** Whether a restore, a recovery or a rejoin replaces this data. */
+  readonly replacedData?: boolean;
   /** The client's TLS settings. Not needed for endpoints without TLS. */
   readonly tls?: ClientTls | undefined;
   /** Whether the endpoints belong to an etcd that the operator does not run. */
@@ -61,6 +63,7 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       fromArchive: flags.fromArchive,
       clusterId: clusterId === "" ? undefined : clusterId,
       allowWithoutQuorum,
+      isReplacedData: flags.replacedData,
       ...credentials,
       store: await open(),
       compression: flags.compression,

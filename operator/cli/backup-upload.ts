@@ -33,6 +33,7 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .requiredOption("--cluster-uid <uid>", "UID of the EtcdCluster")
     .option("--cluster-id <hex>", "expected cluster ID of the members")
     .option("--alone", "take the snapshot even if the member has no quorum")
+    .option("--replaced-data", "mark the snapshot, so that a search for the latest backup skips it")
     .option("--peer-port <port>", "peer port, on which the members report their version", "2380")
     .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
     .option("--tls-server-name <name>", "name that the members' certificates must have (default: the endpoint's host)")

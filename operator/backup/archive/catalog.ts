@@ -90,7 +90,8 @@ export function backupPrefix({ namespace, cluster, clusterUid }: ArchivedCluster
 /**
  * Combines a timeline's archive folder with its backups. Only backups that were taken from a running member are
  * included. A backup of a volume may hold writes that were never committed, and a backup that was rebuilt from the
- * archive has a recent date but old data.
+ * archive has a recent date but old data. A snapshot of replaced data outlives the retention, and would keep every later
+ * segment.
  */
 export function buildCatalog(folder: ArchiveFolder, backups: readonly ListedBackup[]): Catalog {
   const { clusterUid, clusterId } = folder.timeline;
@@ -101,7 +102,8 @@ export function buildCatalog(folder: ArchiveFolder, backups: readonly ListedBack
     const { key, snapshot, manifestFile } = backup;
     const manifest = usableManifest(backup);
     if (!manifest && manifestFile) skipped.push(skipCause(backup));
-    if (manifest?.clusterID !== clusterId || manifest.endpoint.startsWith(VOLUME_SCHEME)) continue;
+    if (manifest?.clusterID !== clusterId || manifest.endpoint.startsWith(VOLUME_SCHEME) || manifest.replacedData)
+      continue;
     bases.push({ ...manifest, key });
     if (snapshot?.isArchived) unreadable.set(key, IN_ARCHIVE_TIER);
     if (snapshot?.size !== manifest.sizeBytes)

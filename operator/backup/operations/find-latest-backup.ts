@@ -1,5 +1,6 @@
 import { FROM_ARCHIVE_FOLDER } from "../../types/backup/backup-layout.ts";
 import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
+import { parseRecoveryBackupName } from "../../types/backup/replaced-data.ts";
 import { finalBackupName } from "../../types/names.ts";
 import { JobError } from "../job/job-error.ts";
 import { listBackups, usableManifest, skipCause, type ListedBackup } from "./list-backups.ts";
@@ -32,7 +33,7 @@ export interface LatestBackup {
  * Kubernetes cluster.
  *
  * Backups that were read from a volume are ignored, because their member may have stopped long before. The exception is
- * the final backup of a deleted cluster.
+ * the final backup of a deleted cluster. Snapshots of replaced data are ignored too.
  *
  * An unreadable backup is skipped if it is older than the result or has no manifest. Otherwise the search fails.
  */
@@ -42,15 +43,18 @@ export async function findLatestBackup(
   log: (line: string) => void,
 ): Promise<LatestBackup> {
   const backups = await listBackups(store, `${namespace}/${cluster}/`);
-  const usable = backups.flatMap((backup) => {
-    const manifest = usableManifest(backup);
-    return manifest && !mayBeStale(manifest) ? [{ ...backup, manifest }] : [];
-  });
+  const readable = backups
+    .flatMap((backup) => {
+      const manifest = usableManifest(backup);
+      return manifest ? [{ ...backup, manifest }] : [];
+    })
+    .toSorted((a, b) => (isCompletedLater(a.manifest, b.manifest) ? -1 : 1));
+  const manifests = readable.map(({ manifest }) => manifest);
+  const replaced = readable.filter(({ manifest }) => isReplacedData(manifest, manifests));
+  const usable = readable.filter((backup) => !replaced.includes(backup) && !mayBeStale(backup.manifest));
   const matchesCluster = ({ location }: ListedBackup): boolean =>
     location.clusterUid === (clusterUid ?? location.clusterUid);
-  const latest = usable
-    .filter(matchesCluster)
-    .toSorted((a, b) => (isCompletedLater(a.manifest, b.manifest) ? -1 : 1))[0];
+  const latest = usable.find(matchesCluster);
   const skipped = backups
     .filter(
       (backup) =>
@@ -64,7 +68,7 @@ export async function findLatestBackup(
   );
   if (newerUnreadable) throw unreadableBackupError(newerUnreadable, latest);
   const uids = [...new Set(usable.map(({ location }) => location.clusterUid))];
-  if (!latest) throw noBackupError(store, { namespace, cluster, clusterUid }, uids);
+  if (!latest) throw noBackupError(store, { namespace, cluster, clusterUid }, uids, replaced.find(matchesCluster));
   const others = uids.filter((uid) => uid !== latest.manifest.clusterUID).slice(0, MAX_OTHER_CLUSTERS);
   return { manifest: latest.manifest, others, skipped: skipped.map(skipCause) };
 }
@@ -95,6 +99,22 @@ function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble 
   return endpoint.startsWith(VOLUME_SCHEME) && !isFinal;
 }
 
+/**
+ * Checks whether a restore, a recovery or a rejoin has replaced a snapshot's data. A recovery's manifest may lack the
+ * mark, and a failover's first backup of the new cluster has the same kind of name. That one has the ordinal 0, is alone
+ * with its ID, and is the first of its cluster. A recovery's backup that looks the same has the data that the recovery kept.
+ */
+function isReplacedData(manifest: Manifest, all: readonly Manifest[]): boolean {
+  if (manifest.replacedData) return true;
+  const parse = ({ clusterName, backupName }: Manifest) => parseRecoveryBackupName(clusterName, backupName);
+  const name = parse(manifest);
+  if (!name) return false;
+  const isRelated = (other: Manifest): boolean =>
+    parse(other)?.recoveryId === name.recoveryId ||
+    (other.clusterID === manifest.clusterID && isCompletedLater(manifest, other));
+  return name.ordinal > 0 || all.some((other) => other !== manifest && isRelated(other));
+}
+
 /** Checks whether `left` was completed after `right`. Keys break ties, so that every search finds the same backup. */
 function isCompletedLater(left: Manifest, right: Manifest): boolean {
   const differenceMs = Date.parse(left.completedAt) - Date.parse(right.completedAt);
@@ -105,6 +125,7 @@ function noBackupError(
   { description }: ObjectStore,
   { namespace, cluster, clusterUid }: BackedUpCluster,
   uids: readonly string[],
+  replaced: ListedBackup | undefined,
 ): JobError {
   const uidSuffix = clusterUid === undefined ? "" : ` with UID ${clusterUid}`;
   const remedy =
@@ -112,5 +133,8 @@ function noBackupError(
       ? "check namespace, clusterName and the store"
       : `backups exist for the UIDs ${uids.slice(0, MAX_OTHER_CLUSTERS).join(", ")}: correct clusterUID, or omit it`;
   const message = `no backup of EtcdCluster ${cluster} in namespace ${namespace}${uidSuffix} was found in ${description}`;
-  return new JobError("BackupNotFound", `${message}; ${remedy}`);
+  const byKey =
+    replaced &&
+    `it has only snapshots of replaced data: to restore the last one, set source.snapshot.key to ${replaced.key}`;
+  return new JobError("BackupNotFound", `${message}; ${byKey ?? remedy}`);
 }

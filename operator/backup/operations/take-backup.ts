@@ -44,6 +44,8 @@ export interface TakeBackupOptions {
   readonly clusterId?: HexId | undefined;
   /** Whether to accept a member without a quorum, such as the last survivor of a cluster. */
   readonly allowWithoutQuorum?: boolean;
+  /** Whether a restore, a recovery or a rejoin replaces this data. */
+  readonly isReplacedData?: boolean | undefined;
   /** The TLS settings for members that serve clients over TLS. */
   readonly tls?: ClientTls;
   readonly user?: UserLogin;
@@ -104,7 +106,10 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
       expected: { sha256: upload.sha256, encryptedFor, summary, verifiedCopy: { sha256: spooled.sha256, summary } },
     });
     const times = { startedAt, completedAt, verifiedAt: dependencies.now() };
-    const manifest = buildManifest({ location, backupUid, key, source, checked, encryptedFor, parts, times });
+    const manifest: Manifest = {
+      ...buildManifest({ location, backupUid, key, source, checked, encryptedFor, parts, times }),
+      ...(options.isReplacedData === true && { replacedData: true }),
+    };
     await store.put(manifestKey(key), bytesSource(new TextEncoder().encode(formatManifest(manifest))));
     dependencies.log(`stored and read back: ${key}`);
     return manifest;

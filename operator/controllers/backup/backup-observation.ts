@@ -7,6 +7,7 @@ import type { JobOutcome } from "../../plan/backup/job-outcome.ts";
 import { volumeSource, type MemberVolume } from "../../plan/backup/volume-source.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import { hasReplacedData } from "../../types/backup/replaced-data.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { backupJobName, LABELS, ordinalOfPod, type BackupJobPurpose, FINALIZERS } from "../../types/names.ts";
 import { BY_BACKUP, BY_CLUSTER_REF } from "./backup-indexes.ts";
@@ -65,19 +66,22 @@ async function observeSource(dependencies: ObserverDependencies, backup: EtcdBac
   if (fromArchive) return ARCHIVE_SOURCE;
   const { name } = clusterRef;
   const cluster = dependencies.informers.clusters.get(keyText({ namespace: backup.metadata.namespace, name }));
-  if (fromVolume === true) return volumeSource(cluster, memberVolume(dependencies, cluster, member ?? ""));
+  if (fromVolume === true) return volumeSource(cluster, memberVolume(dependencies, cluster, backup));
   return backupSource(name, cluster, member);
 }
 
-function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, member: string): MemberVolume {
+function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, backup: EtcdBackup): MemberVolume {
+  const { member = "" } = backup.spec;
   if (!cluster) return { member, claim: undefined, hasPod: false };
   const { pods, claims } = clusterObjects(informers, cluster);
   const ordinal = ordinalOfPod(cluster.metadata.name, member);
   const { metadata } = claims.find((entry) => entry.ordinal === ordinal)?.claim ?? {};
   const isOwned = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
-  const claim = isOwned && metadata.deletionTimestamp === undefined ? metadata.name : undefined;
+  // A rejoin also saves the volumes of an earlier EtcdCluster. A recovery must not, because it could continue from one.
+  const mayBeRetained = hasReplacedData(backup) && !cluster.status?.restoring;
+  const claim = (isOwned || mayBeRetained) && metadata?.deletionTimestamp === undefined ? metadata?.name : undefined;
   const isKept = metadata !== undefined && isKeptClaim({ metadata });
-  return { member, claim, hasPod: !isKept && pods.some((entry) => entry.ordinal === ordinal) };
+  return { member, claim, mayBeRetained, hasPod: !isKept && pods.some((entry) => entry.ordinal === ordinal) };
 }
 
 /** Collects the state from which `deletionStep` chooses the next step for a backup that is being deleted. */

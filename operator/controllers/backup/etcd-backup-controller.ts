@@ -16,6 +16,7 @@ import {
 import { backupStep, type BackupStep } from "../../plan/backup/backup-step.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import { hasReplacedData } from "../../types/backup/replaced-data.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import { isUnreadableReason } from "../../types/jobs/job-error-code.ts";
@@ -149,6 +150,7 @@ export class EtcdBackupController {
         clusterUid,
         clusterId,
         allowWithoutQuorum,
+        isReplacedData: hasReplacedData(backup),
         ...(claim !== undefined && { claim }),
         ...(fromArchive && { fromArchive }),
       } as const;

@@ -3,6 +3,7 @@ import { findCondition, type ConditionUpdate } from "../../types/condition.ts";
 import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
+import { hasReplacedData } from "../../types/backup/replaced-data.ts";
 import type { EtcdClusterStatus } from "../../types/cluster/etcd-cluster-status.ts";
 
 /** The newest successful backup, as recorded in `status.lastBackup`. */
@@ -32,14 +33,17 @@ export interface BackupReadiness {
  */
 export function backupReadiness({ clusterUid, backups, schedules, lastBackup }: ClusterBackups): BackupReadiness {
   // Ignore backups built from the archive: they have a recent date but old data, and they fail if their target is
-  // wrong.
+  // wrong. A backup of replaced data protects no current write, and its procedure reports its failure.
+  const replaced = new Set(backups.filter(hasReplacedData).map(({ metadata }) => metadata.name));
   const ownBackups = backups.filter(
-    ({ spec, status }) =>
-      !spec.fromArchive && (spec.external ? EXTERNAL_FOLDER : (status?.clusterUID ?? clusterUid)) === clusterUid,
+    ({ metadata, spec, status }) =>
+      !spec.fromArchive &&
+      !replaced.has(metadata.name) &&
+      (spec.external ? EXTERNAL_FOLDER : (status?.clusterUID ?? clusterUid)) === clusterUid,
   );
   const success = newest(ownBackups.flatMap(asSuccess));
   const failure = newest(ownBackups.flatMap(asFailure));
-  const last = laterBackup(success?.lastBackup, lastBackup);
+  const last = laterBackup(success?.lastBackup, replaced.has(lastBackup?.name ?? "") ? undefined : lastBackup);
   if (failure && !(last && Date.parse(last.time) > failure.atMs)) {
     return { condition: notReady(failure.reason, failure.message), lastBackup: last };
   }

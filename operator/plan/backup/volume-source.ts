@@ -12,15 +12,20 @@ export interface MemberVolume {
   readonly claim: string | undefined;
   /** Whether a pod may run a member on the volume. The pod of a kept copy only waits. */
   readonly hasPod: boolean;
+  /** Whether the data may be an earlier EtcdCluster's, so that only the volume itself knows its cluster ID. */
+  readonly mayBeRetained?: boolean;
 }
 
 /**
  * Decides whether a backup may read a member's volume directly. The Job must never block a member, so the volume is
  * available only while its member has no pod, or while it is a kept copy.
  */
-export function volumeSource(cluster: EtcdCluster | undefined, { member, claim, hasPod }: MemberVolume): BackupSource {
+export function volumeSource(
+  cluster: EtcdCluster | undefined,
+  { member, claim, hasPod, mayBeRetained }: MemberVolume,
+): BackupSource {
   const { clusterID, restoring } = cluster?.status ?? {};
-  const clusterId = clusterID ?? restoring?.formerClusterID;
+  const clusterId = clusterID ?? restoring?.formerClusterID ?? (mayBeRetained ? "" : undefined);
   if (!cluster || clusterId === undefined || claim === undefined)
     return {
       kind: "Unavailable",

@@ -38,6 +38,8 @@ export type BackupTask =
       readonly clusterId: string;
       /** Whether to take the snapshot from the member even without a quorum, because the other members may be lost. */
       readonly allowWithoutQuorum?: boolean;
+      /** Whether a restore, a recovery or a rejoin replaces this data. */
+      readonly isReplacedData?: boolean;
       /** The PersistentVolumeClaim to read instead of connecting to a member. */
       readonly claim?: string;
       /**
@@ -126,6 +128,7 @@ function taskArguments(task: BackupTask): readonly string[] {
         `--cluster-uid=${task.clusterUid}`,
         `--cluster-id=${task.clusterId}`,
         ...(task.allowWithoutQuorum ? ["--alone"] : []),
+        ...(task.isReplacedData ? ["--replaced-data"] : []),
       ];
     case "verify":
       return task.sha256 === undefined ? [] : [`--sha256=${task.sha256}`];

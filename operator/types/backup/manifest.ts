@@ -39,6 +39,8 @@ export interface Manifest {
    * snapshot of a damaged member, a warning.
    */
   readonly note?: string;
+  /** Set if a restore, a recovery or a rejoin replaces this data. Such a snapshot is restored only by name. */
+  readonly replacedData?: true;
   readonly revision: number;
   /** The revision of the last compaction, or -1 if the data was never compacted. */
   readonly compactRevision: number;
@@ -116,7 +118,8 @@ type ListedField =
   | (
       typeof STRING_FIELDS | typeof OPTIONAL_STRING_FIELDS | typeof INTEGER_FIELDS | typeof OPTIONAL_INTEGER_FIELDS
     )[number]
-  | "formatVersion";
+  | "formatVersion"
+  | "replacedData";
 const areAllFieldsListed: [Exclude<keyof Manifest, ListedField>, Exclude<ListedField, keyof Manifest>] extends [
   never,
   never,
@@ -146,6 +149,7 @@ export function parseManifest(text: string): ParsedManifest {
   const optionalFields = [
     ...OPTIONAL_STRING_FIELDS.filter((name) => typeof value[name] === "string"),
     ...OPTIONAL_INTEGER_FIELDS.filter((name) => Number.isSafeInteger(value[name])),
+    ...(value["replacedData"] === true ? ["replacedData"] : []),
   ];
   const fields = ["formatVersion", ...STRING_FIELDS, ...optionalFields, ...INTEGER_FIELDS].map((name) => [
     name,

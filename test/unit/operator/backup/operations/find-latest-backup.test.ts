@@ -15,7 +15,7 @@ const CLUSTER = { namespace: "ns", cluster: "x" };
 /**
  * Creates a store with one backup for each space-separated `uid/name@hour`. The suffix `!` omits the manifest, and `?`
  * makes the manifest invalid. The suffix `*` denotes a backup that was taken from a member's volume instead of from a
- * running member.
+ * running member, `~` one of replaced data, and `+` one of a later cluster ID.
  */
 async function createStore(backupSpecs: string): Promise<VolumeStore> {
   const root = tempFolder();
@@ -31,7 +31,8 @@ async function createStore(backupSpecs: string): Promise<VolumeStore> {
       clusterName: "x",
       clusterUID: clusterUid,
       backupName: backup,
-      clusterID: "c0de",
+      clusterID: suffix === "+" ? "feed" : "c0de",
+      ...(suffix === "~" && { replacedData: true }),
       memberID: "1",
     };
     const times = { startedAt: completedAt, completedAt, verifiedAt: completedAt };
@@ -51,6 +52,23 @@ test.each([
   ["an older backup if the newest has no manifest", "u/a@01 u/b@02!", undefined, "a", []],
   ["an older backup if the newest was taken from a member's volume", "u/a@01 u/b@02*", undefined, "a", []],
   ["the final backup of a deleted cluster", "u/a@01 u/x-final-u@02* u/x-final-u-v1@03*", undefined, "x-final-u", []],
+  ["an older backup if the newest has replaced data", "u/a@01 u/b@02~", undefined, "a", []],
+  ["no unmarked backup of a recovery", "u/a@01 u/x-recovery-0123abcd-0@02", undefined, "a", []],
+  ["no such backup of a further member", "u/a@01+ u/x-recovery-0123abcd-1@02", undefined, "a", []],
+  [
+    "no such backup beside one of a volume",
+    "u/a@01+ u/x-recovery-0123abcd-0@02 u/x-recovery-0123abcd-v1@03*",
+    undefined,
+    "a",
+    [],
+  ],
+  [
+    "a failover's first backup of the new cluster",
+    "u/a@01 u/x-recovery-0123abcd-0@02+",
+    undefined,
+    "x-recovery-0123abcd-0",
+    [],
+  ],
   ["the newest backup although an older one is unreadable", "u/a@02 u/b@01?", undefined, "a", []],
   ["a cluster's newest backup although another cluster's backup is unreadable", "u/a@01 v/b@02?", "u", "a", []],
 ])("finds %s", async (_, backupSpecs, clusterUid, name, others) => {
@@ -64,6 +82,7 @@ test.each([
     undefined,
     /no backup of EtcdCluster x in namespace ns was found in .*; check namespace, clusterName and the store/,
   ],
+  ["u/a@01~ u/b@02~", undefined, /only snapshots of replaced data: .* source.snapshot.key to ns\/x\/u\/b\/snapshot.db/],
   ["u/a@01", "w", /with UID w was found in .*; backups exist for the UIDs u: correct clusterUID, or omit it/],
 ])("explains what to correct if no backup is found", async (backupSpecs, clusterUid, messagePattern) => {
   const store = await createStore(backupSpecs);

@@ -3,6 +3,8 @@ import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { manifestKey, snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
+import { buildCatalog } from "../../../../../operator/backup/archive/catalog.ts";
+import { listBackups } from "../../../../../operator/backup/operations/list-backups.ts";
 import { deleteBackup } from "../../../../../operator/backup/backup-delete-command.ts";
 import { parseManifest } from "../../../../../operator/types/backup/manifest.ts";
 import type { ObjectStore } from "../../../../../operator/backup/store/object-store.ts";
@@ -329,4 +331,17 @@ test("deletion removes the manifest first and is idempotent", async () => {
   await deleteBackup(recordingStore, key);
   expect(deleted.slice(0, 2)).toEqual([manifestKey(key), key]);
   expect(listFiles(root)).toEqual([]);
+});
+
+test("a snapshot of replaced data says so in its manifest, and is no base for the archive", async () => {
+  const { workFolder, store, dependencies } = fixture();
+  const options = { endpoints: [(await member()).source], store, workFolder, dependencies };
+  await takeBackup({ ...options, location });
+  await takeBackup({ ...options, location: { ...location, backup: "replaced" }, isReplacedData: true });
+  const backups = await listBackups(store, "ns/x/");
+  expect(backups.filter(({ content }) => content.replacedData).map((backup) => backup.location.backup)).toEqual([
+    "replaced",
+  ]);
+  const { bases } = buildCatalog({ timeline: { clusterUid: "uid", clusterId: "9" }, segments: [] }, backups);
+  expect(bases.map(({ backupName }) => backupName)).toEqual(["nightly"]);
 });

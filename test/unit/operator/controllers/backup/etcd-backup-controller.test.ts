@@ -3,6 +3,7 @@ import { EtcdBackupController } from "../../../../../operator/controllers/backup
 import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
 import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
 import { JobError } from "../../../../../operator/backup/job/job-error.ts";
+import { FIELD_MANAGER, LABELS } from "../../../../../operator/types/names.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator/operator-objects.ts";
 import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
 import { ControllerFixture, healthyStatus, successfulUpload } from "./controller-fixture.ts";
@@ -497,4 +498,35 @@ test("a Job whose pod is stranded on a dead node is created again", async () => 
   await reconcileUntilSettled();
   expect(jobUid()).not.toBe(firstUid);
   expect(status()["phase"]).not.toBe("Failed");
+});
+
+describe("a volume that an earlier EtcdCluster has left", () => {
+  async function backUp(labels, clusterStatus = {}) {
+    await fixture.put("stores", etcdBackupStore(BUCKET));
+    await fixture.put("clusters", { ...etcdCluster(), status: clusterStatus } as never);
+    const claimLabels = { [LABELS.cluster]: "x", [LABELS.managedBy]: FIELD_MANAGER, [LABELS.clusterUid]: "earlier" };
+    const metadata = { name: "data-x-1", namespace: "ns", labels: claimLabels };
+    await fixture.put("claims", { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata } as never);
+    const backup = etcdBackup({ member: "x-1", fromVolume: true });
+    await fixture.put("backups", { ...backup, metadata: { ...backup.metadata, labels } } as never);
+    await reconcileUntilSettled();
+  }
+  const REPLACED = { [LABELS.replacedData]: "true" };
+
+  test("is read as replaced data", async () => {
+    await backUp(REPLACED);
+    expect(JSON.stringify(fixture.get("jobs", "b-upload"))).toMatch(/--replaced-data.*"claimName":"data-x-1"/);
+  });
+
+  test.each([
+    ["an ordinary backup", {}, { clusterID: "c0de" }],
+    [
+      "a recovery, which might continue from it",
+      REPLACED,
+      { restoring: { restoreUID: "u", life: "l", formerClusterID: "c0de" } },
+    ],
+  ])("is not read by %s", async (_, labels, clusterStatus) => {
+    await backUp(labels, clusterStatus);
+    expect(condition("Failed")).toBe("True VolumeUnreachable");
+  });
 });

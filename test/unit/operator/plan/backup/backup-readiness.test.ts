@@ -212,3 +212,29 @@ test("a backup that has succeeded after a retry no longer counts as a failure", 
   const { status } = failedBackup("b", 0, "StoreUnreachable", false);
   expect(readinessWith(backup("b", { ...status, ...FINISHED }))).toBe("BackupSucceeded");
 });
+
+describe.each([
+  ["with the label", "b", { "kvorum.io/replaced-data": "true" }],
+  ["from a recovery that set no label", "x-recovery-0123abcd-1", {}],
+])("a backup of replaced data %s", (_, name, labels) => {
+  const replaced = ({ metadata, spec, status }) => ({
+    metadata: { ...metadata, labels },
+    spec: { ...spec, member: "x-1" },
+    status,
+  });
+  const readiness = (other, lastBackup) =>
+    backupReadiness({ clusterUid: "u", backups: [verifiedBackup("a", 1), replaced(other)], schedules: [], lastBackup });
+
+  test.each([
+    ["its success", verifiedBackup(name, 2), undefined],
+    ["its failure", failedBackup(name, 2, "StoreRefused"), undefined],
+    ["a status that names it", verifiedBackup(name, 2), { name, revision: 200, time: atHour(2) }],
+  ])("does not count: %s", (_title, other, recorded) => {
+    expect(readiness(other, recorded)).toMatchObject({ condition: { status: "True" }, lastBackup: { name: "a" } });
+  });
+});
+
+test("a failover's first backup of the new cluster counts", () => {
+  const backups = [verifiedBackup("x-recovery-0123abcd-0", 1)];
+  expect(backupReadiness({ clusterUid: "u", backups, schedules: [], lastBackup: undefined }).lastBackup).toBeDefined();
+});
