@@ -8,7 +8,12 @@ export const STORE_HELP = "the EtcdBackupStore (default: that of the cluster's s
  * Returns the name of the store to use for a cluster. It prefers the `requested` store, then the store of the cluster's
  * schedules, and then the only store in the namespace.
  */
-export async function chooseStore(session: Session, cluster: string, requested: string | undefined): Promise<string> {
+export async function chooseStore(
+  session: Session,
+  cluster: string,
+  requested: string | undefined,
+  flag = "--store",
+): Promise<string> {
   const stores = (await session.list(backupStoreKind)).map(({ metadata }) => metadata.name);
   if (stores.length === 0)
     throw new PluginError(
@@ -18,7 +23,7 @@ export async function chooseStore(session: Session, cluster: string, requested: 
     requested === undefined ? await candidateStores(session, cluster, stores) : [requested];
   if (candidate !== undefined && others.length === 0 && stores.includes(candidate)) return candidate;
   const cause = requested === undefined ? "there are several stores" : `there is no EtcdBackupStore ${requested}`;
-  throw new PluginError(`${cause}: set --store to one of ${stores.join(", ")}`);
+  throw new PluginError(`${cause}: set ${flag} to one of ${stores.join(", ")}`);
 }
 
 async function candidateStores(

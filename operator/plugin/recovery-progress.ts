@@ -6,6 +6,7 @@ import { findCondition } from "../types/condition.ts";
 import { formatBytes } from "../types/format-bytes.ts";
 import { collectStatusInputs } from "./commands/status.ts";
 import { canceledProgress, clusterProgress, rereadCluster, type Progress } from "./follow.ts";
+import { wayBack } from "./replaced-data.ts";
 import type { Session } from "./session.ts";
 import { clusterSummary } from "./status/cluster-summary.ts";
 
@@ -14,10 +15,10 @@ const FAILURE_REASONS = ["RecoveryBlocked", "PartnerIsPrimary"] as const;
 /** Polls the recovery in `request`. It is done only if it has rebuilt the cluster, and the cluster accepts writes. */
 export async function recoveryProgress(session: Session, original: EtcdCluster, request: object): Promise<Progress> {
   const current = await rereadCluster(session, original);
-  const { metadata, status: { clusterID, conditions } = {} } = current;
+  const { metadata, status: { clusterID, conditions, seeding } = {} } = current;
   const cause = cancellation(original, current, request);
   if (cause !== undefined) return canceledProgress(current, cause);
-  if (clusterID === undefined || clusterID === original.status?.clusterID)
+  if (clusterID === undefined || clusterID === formerClusterId(original))
     return clusterProgress(current, FAILURE_REASONS, undefined);
   const refusal = (problem: string): Progress => ({
     state: "Failed",
@@ -25,17 +26,35 @@ export async function recoveryProgress(session: Session, original: EtcdCluster, 
   });
   const available = findCondition(conditions, "Available");
   if (available?.reason === "NoSpace") return refusal(available.message);
-  const result = `${metadata.name} is recovered, with the cluster ID ${clusterID}`;
+  // The replaced data is recorded when the procedure ends.
+  const result = seeding
+    ? undefined
+    : `${metadata.name} is recovered${origin(current)}, with the cluster ID ${clusterID}`;
   const progress = clusterProgress(current, FAILURE_REASONS, result);
-  const problem = progress.state === "Done" ? await quotaProblem(session, current) : undefined;
-  return problem === undefined ? progress : refusal(problem);
+  if (progress.state !== "Done") return progress;
+  const problem = await quotaProblem(session, current);
+  const { state, message } = problem === undefined ? progress : refusal(problem);
+  const saved = current.status?.replacedData;
+  const isOwn = saved && saved.restoreUID !== original.status?.replacedData?.restoreUID;
+  return { state, message: isOwn ? `${message}\n${wayBack(session, metadata.name, saved)}` : message };
+}
+
+/** Returns the ID that the cluster had before the recovery, which may already have stopped it. */
+function formerClusterId({ status }: EtcdCluster): string | undefined {
+  return status?.clusterID ?? status?.restoring?.formerClusterID;
+}
+
+function origin({ status }: EtcdCluster): string {
+  const { member, revision } = status?.lineage?.parent ?? {};
+  const parts = [...(revision === undefined ? [] : [`revision ${String(revision)}`]), ...(member ? [member] : [])];
+  return parts.length > 0 ? ` from ${parts.join(" of ")}` : "";
 }
 
 /** Describes why the request has ended without its effect, if it has. */
 function cancellation(original: EtcdCluster, current: EtcdCluster, request: object): string | undefined {
   const { metadata, spec, status: { clusterID, restoring, quorumLostAt, partner } = {} } = current;
   if (restoring && restoring.recoveryID === undefined) return "an in-place restore has replaced the recovery";
-  const isUnchanged = clusterID === original.status?.clusterID;
+  const isUnchanged = clusterID === formerClusterId(original);
   // Once the rebuild has begun, the removal of the request may come too late to stop it.
   if (!covers(spec.recovery, request) && (isUnchanged || (spec.recovery && clusterID !== undefined)))
     return "spec.recovery was removed, or replaced by another recovery";

@@ -12,24 +12,44 @@ export interface RecoveryFlags extends ChangeFlags {
   readonly store?: string;
 }
 
+/** Whose data a recovery keeps. Without `member`, the operator takes the newest. */
+export interface RecoveryChoice {
+  readonly member?: string | undefined;
+  readonly insteadOf?: string | undefined;
+}
+
 /** Returns the change that requests a recovery. Without a store, the member is promoted on its volume. */
 export function recoveryChange(
   session: Session,
   cluster: EtcdCluster,
-  { member }: Survivor,
+  { member, insteadOf }: RecoveryChoice,
   store: string | undefined,
 ): Change {
-  const { quorumLostAt } = cluster.status ?? {};
-  const previous = cluster.spec.recovery;
-  // A higher attempt number makes the operator take new snapshots.
-  const attempt = previous && previous.quorumLostAt === quorumLostAt ? previous.attempt + 1 : 1;
-  const recovery = { member, quorumLostAt, ...(store !== undefined && { storeRef: { name: store } }), attempt };
+  const recovery = {
+    ...(member !== undefined && { member }),
+    ...(insteadOf !== undefined && { insteadOf }),
+    quorumLostAt: cluster.status?.quorumLostAt,
+    ...(store !== undefined && { storeRef: { name: store } }),
+    attempt: nextAttempt(cluster, { member, insteadOf }, store),
+  };
   const object = { ...cluster, spec: { ...cluster.spec, recovery } };
+  // Each null removes a field of an earlier request.
+  const patch = { spec: { recovery: { member: null, insteadOf: null, storeRef: null, ...recovery } } };
   return {
-    // The null removes the store of an earlier request.
-    writes: [{ kind: clusterKind, object, patch: { spec: { recovery: { storeRef: null, ...recovery } } } }],
+    writes: [{ kind: clusterKind, object, patch }],
     progress: () => recoveryProgress(session, cluster, recovery),
   };
+}
+
+/** A higher attempt makes the operator take new snapshots. An answer to its question about newer data needs none. */
+function nextAttempt({ spec, status }: EtcdCluster, choice: RecoveryChoice, store: string | undefined): number {
+  const previous = spec.recovery;
+  if (!previous || previous.quorumLostAt !== status?.quorumLostAt) return 1;
+  const isAnswer =
+    choice.member === undefined
+      ? previous.member !== undefined
+      : choice.member === previous.member && choice.insteadOf !== undefined && choice.insteadOf !== previous.insteadOf;
+  return isAnswer && store === previous.storeRef?.name ? previous.attempt : previous.attempt + 1;
 }
 
 /** A member that a recovery can rebuild the cluster from. */

@@ -1,40 +1,104 @@
 import type { Command } from "commander";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
-import { addChangeFlags, makeChange } from "../change.ts";
+import { findCondition } from "../../types/condition.ts";
+import { addChangeFlags, makeChange, type Change } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
-import { requireActive } from "../follow.ts";
+import { requireActive, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
-import { chooseSurvivor, recoveryChange, type RecoveryFlags, type Survivor } from "../recovery-request.ts";
+import { chooseSurvivor, recoveryChange, type RecoveryFlags } from "../recovery-request.ts";
+import { printAftermath, standbyConsequence } from "../replaced-data.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { ownFlags } from "../standby/failover-advice.ts";
 import { unseenPartner } from "../standby/unseen-partner.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 
+interface Flags extends RecoveryFlags {
+  readonly insteadOf?: string;
+}
+
+const NEWER_DATA_ADVICE =
+  "If another member has newer data, repeat this command without --member to keep that data, or name that member in --instead-of";
+
 /** Registers `kubectl kvorum recover CLUSTER`. */
 export function addRecover(program: Command, open: OpenSession): void {
   const command = program
     .command("recover")
-    .description("rebuild a cluster that has lost its quorum for good, from one surviving member")
+    .description("rebuild a cluster that has lost its quorum for good, from the newest data that survives")
     .argument("<cluster>")
-    .option("--member <pod>", "the survivor whose data is kept (default: the most recent intact one)")
+    .option(
+      "--member <pod>",
+      "the survivor whose data is kept (default: the one with the newest data, even if it is down)",
+    )
+    .option("--instead-of <pod>", "keep the data of --member although this pod has newer data")
     .option("--store <name>", STORE_HELP);
-  addChangeFlags(command).action(async (name: string, flags: RecoveryFlags) => {
+  addChangeFlags(command).action(async (name: string, flags: Flags) => {
+    if (flags.insteadOf !== undefined && flags.member === undefined)
+      throw new PluginError("--instead-of names the pod whose newer data is given up: add --member, or remove it");
     const session = await open();
     const cluster = await session.cluster(name);
-    refuseStandby(session, cluster);
+    const isStopped = isBlockedAfterStop(cluster);
+    if (!isStopped) refuseStandby(session, cluster);
     await warnIfStale(session, cluster);
     requireActive(cluster);
-    const survivor = chooseSurvivor(cluster, flags.member);
-    // A survivor without a running member is a copy that a failover has kept.
-    const isCopy = cluster.status?.members?.some((row) => row.name === survivor.member && row.phase === "Waiting");
-    const isInPlace = isCopy === true && flags.store === undefined;
-    const store = isInPlace ? undefined : await chooseStore(session, name, flags.store);
-    await makeChange(session, flags, {
-      ...recoveryChange(session, cluster, survivor, store),
-      dataLossWarning: warning(cluster, survivor, store).join("\n"),
-    });
+    const change = await (isStopped ? amendment : newRequest)(session, cluster, flags);
+    await makeChange(session, flags, { ...change, progress: () => withAdvice(session, name, change, flags) });
   });
+}
+
+/** Checks whether a recovery has stopped the members, and waits for a change of its request. */
+function isBlockedAfterStop({ spec, status }: EtcdCluster): boolean {
+  const { cause, phase } = status?.seeding ?? {};
+  return spec.recovery !== undefined && cause !== "Restore" && phase === "Preserve" && isBlocked(status);
+}
+
+function isBlocked(status: EtcdCluster["status"]): boolean {
+  return findCondition(status?.conditions, "Ready")?.reason === "RecoveryBlocked";
+}
+
+async function newRequest(session: Session, cluster: EtcdCluster, flags: Flags): Promise<Change> {
+  const { name } = cluster.metadata;
+  const survivor = chooseSurvivor(cluster, flags.member);
+  // A survivor without a running member is a copy that a failover has kept.
+  const isCopy = cluster.status?.members?.some((row) => row.name === survivor.member && row.phase === "Waiting");
+  const isInPlace = isCopy === true && flags.store === undefined;
+  const store = isInPlace ? undefined : await chooseStore(session, name, flags.store);
+  const choice = isInPlace ? { ...flags, member: survivor.member } : flags;
+  const unseen = unseenPartner(cluster);
+  const lines = [
+    `This rebuilds ${name} from one member${store === undefined ? "" : `, and deletes the other members' volumes after a backup to ${store}`}.`,
+    `${survivor.description}.`,
+    "Acknowledged writes can be among them.",
+    ...(isInPlace ? [] : [describeChoice(flags)]),
+    "Continue only if the other members cannot return.",
+    ...(unseen === undefined ? standbyConsequence(session, cluster) : [unseen]),
+  ];
+  return { ...recoveryChange(session, cluster, choice, store), dataLossWarning: lines.join("\n") };
+}
+
+async function amendment(session: Session, cluster: EtcdCluster, flags: Flags): Promise<Change> {
+  const { metadata, spec, status } = cluster;
+  const store = await chooseStore(session, metadata.name, flags.store ?? spec.recovery?.storeRef?.name);
+  const lines = [
+    `The recovery of ${metadata.name} is blocked: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`,
+    `This continues it, with backups in ${store}. ${describeChoice(flags)}`,
+  ];
+  return { ...recoveryChange(session, cluster, flags, store), dataLossWarning: lines.join("\n") };
+}
+
+function describeChoice({ member, insteadOf }: Flags): string {
+  if (member === undefined) return "It reads the volumes of stopped members too, and keeps the newest data.";
+  if (insteadOf === undefined) return `It stops if another member has newer data than ${member}.`;
+  return `It keeps the data of ${member}. The newer writes of ${insteadOf} stay only in a backup.`;
+}
+
+async function withAdvice(session: Session, name: string, change: Change, { member }: Flags): Promise<Progress> {
+  const { state, message } = await change.progress();
+  if (state === "Running") return { state, message };
+  const cluster = await session.cluster(name);
+  if (state === "Done") printAftermath(session, cluster);
+  const needsAdvice = member !== undefined && isBlocked(cluster.status);
+  return { state, message: needsAdvice ? `${message}. ${NEWER_DATA_ADVICE}` : message };
 }
 
 /** Only `failover` fences the old primary. */
@@ -43,17 +107,4 @@ function refuseStandby(session: Session, cluster: EtcdCluster): void {
   const { name } = cluster.metadata;
   const command = `kubectl kvorum failover ${name}${ownFlags(session)} --partner-context OLD_CONTEXT`;
   throw new PluginError(`cannot recover ${name}, because it is a standby: to make it the primary, run "${command}"`);
-}
-
-function warning(cluster: EtcdCluster, { description }: Survivor, store: string | undefined): readonly string[] {
-  const { name } = cluster.metadata;
-  const unseen = unseenPartner(cluster);
-  const others = store === undefined ? "" : `, and deletes the other members' volumes after a backup to ${store}`;
-  return [
-    `This rebuilds ${name} from one member${others}.`,
-    `${description}.`,
-    "Acknowledged writes can be among them.",
-    "Continue only if the other members cannot return.",
-    ...(unseen === undefined ? [] : [unseen]),
-  ];
 }

@@ -1,31 +1,39 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import type { KubeMeta } from "../../kube/kube-object.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
-import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { findCondition } from "../../types/condition.ts";
-import { addChangeFlags, makeChange, type ChangeFlags, type Write } from "../change.ts";
+import { addChangeFlags, makeChange, timestampedName, type ChangeFlags, type Write } from "../change.ts";
+import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { clusterProgress, reread, type Progress } from "../follow.ts";
 import { serialize } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
+import { wayBack, type SavedData } from "../replaced-data.ts";
 import type { OpenSession, Session } from "../session.ts";
+import { annotationOption, lostLinks, replaceLinks, type LinkFlags } from "../standby/create-links.ts";
+import { linkServiceName } from "../standby/link-service.ts";
 import { addPartnerContext, openPartner, readPartner, type PartnerFlags, type Site } from "../standby/partner-site.ts";
 import { onlyCopyRisk, requireDispensable, requireHosts, requireServingPrimary } from "../standby/rejoin-checks.ts";
 import { removeSite, siteClaims } from "../standby/remove-site.ts";
+import { claimsWithData, notSavedError, saveSite } from "../standby/save-site.ts";
 import { sharedCAData, writeSharedCA } from "../standby/shared-ca.ts";
 
-interface Flags extends ChangeFlags, PartnerFlags {
+interface Flags extends ChangeFlags, PartnerFlags, LinkFlags {
+  readonly store?: string;
   readonly discardWrites?: true;
 }
 
 /** Registers `kubectl kvorum rejoin CLUSTER`. */
 export function addRejoin(program: Command, open: OpenSession): void {
   const command = addPartnerContext(program.command("rejoin"))
-    .description("delete a site's volumes, and create it again as the standby of its partner")
+    .description("save and delete a site's volumes, and create it again as the standby of its partner")
     .argument("<cluster>")
-    .option("--discard-writes", "continue although the site may hold the only copy of writes");
+    .option("--store <name>", `where the site's data is saved: ${STORE_HELP}`)
+    .addOption(new Option("--discard-writes", "delete the site's data without a snapshot").conflicts("store"))
+    .addOption(annotationOption());
   addChangeFlags(command).action((name: string, flags: Flags) => rejoin(open, name, flags));
 }
 
@@ -33,44 +41,81 @@ async function rejoin(open: OpenSession, name: string, flags: Flags): Promise<vo
   const session = await open();
   const cluster = await session.cluster(name);
   const other = await openPartner(open, cluster, flags);
-  const primary = await checkSites({ session, cluster }, other, flags);
-  const claims = (await siteClaims(session, name)).map(({ metadata }) => metadata.name).join(", ");
+  const original = { session, cluster };
+  const primary = await checkSites(original, other);
+  const store = await storeFor(original, flags);
   const object = standbyManifest(cluster);
-  let saved: string | undefined;
-  await makeChange(session, flags, {
-    dataLossWarning:
-      `This deletes ${describeData(cluster)} with its PVCs (${claims || "none"}), and creates it again as a standby.\n` +
-      `It gets the data and the CA of ${describeData(primary.cluster)} in the context ${flags.partnerContext}.\n${describeLoss(cluster, primary.cluster)}`,
-    prepare: async () => {
-      // The question may have been open for a long time.
-      const site = { session, cluster: await reread(session, clusterKind, cluster) };
-      await copyCA(await checkSites(site, other, flags), site);
-      saved = mkdtempSync(join(tmpdir(), "kvorum-rejoin-"));
-      writeFileSync(join(saved, "cluster.yaml"), serialize(object, "yaml"));
-      session.printNote(
-        `If this command stops before it has created ${name}, apply ${saved}/cluster.yaml and repeat it.`,
-      );
-      await removeSite(site, async () => requireServingPrimary(await readPartner(other, cluster)), flags.timeout);
-    },
-    writes: [{ kind: clusterKind, object }],
-    progress: async () => joinProgress(await session.cluster(name)),
-  });
-  if (saved !== undefined) rmSync(saved, { recursive: true });
+  let folder: string | undefined;
+  let saved: readonly SavedData[] = [];
+  const prepare = async (): Promise<void> => {
+    // Both the question and the backups can take a long time.
+    const current = async (): Promise<Site> => ({ session, cluster: await reread(session, clusterKind, cluster) });
+    const site = await current();
+    await checkSites(site, other);
+    if (store !== undefined) saved = await saveSite(site, store, flags.timeout);
+    await copyCA(await checkSites(await current(), other), site);
+    folder = mkdtempSync(join(tmpdir(), "kvorum-rejoin-"));
+    writeFileSync(join(folder, "cluster.yaml"), serialize(object, "yaml"));
+    session.printNote(
+      `If this command stops before it has created ${name}, apply ${folder}/cluster.yaml and repeat it.`,
+    );
+    await removeSite(site, async () => requireServingPrimary(await readPartner(other, cluster)), flags.timeout);
+    // New hosts restart the primary's members, so they come after the last check that it serves.
+    await replaceLinks(site, replicasOf(cluster), await readPartner(other, cluster), flags);
+  };
+  try {
+    await makeChange(session, flags, {
+      dataLossWarning: await warning(original, primary, store, flags),
+      prepare,
+      writes: [{ kind: clusterKind, object }],
+      progress: async () => joinProgress(await session.cluster(name)),
+    });
+  } finally {
+    printSaved(original, saved, flags);
+  }
+  if (folder !== undefined) rmSync(folder, { recursive: true });
 }
 
 /** Returns the primary, or throws if the site's volumes must stay. */
-async function checkSites(site: Site, other: Session, { discardWrites }: Flags): Promise<Site> {
+async function checkSites(site: Site, other: Session): Promise<Site> {
   const primary = await readPartner(other, site.cluster);
   await requireServingPrimary(primary);
   await requireDispensable(site, primary.cluster);
   requireHosts(site.cluster, primary.cluster);
-  const claims = await siteClaims(site.session, site.cluster.metadata.name);
-  const risk = onlyCopyRisk(site.cluster, primary.cluster, claims);
-  if (risk === undefined || discardWrites) return primary;
-  throw new PluginError(
-    `${site.cluster.metadata.name} may hold the only copy of writes, because ${risk}. ` +
-      "To keep them, see docs/runbooks/partner-diverged.md. To give them up, pass --discard-writes",
-  );
+  return primary;
+}
+
+/** Returns the store for the site's data, or undefined if there is nothing to save. */
+async function storeFor({ session, cluster }: Site, { store, discardWrites }: Flags): Promise<string | undefined> {
+  const { name } = cluster.metadata;
+  if (discardWrites || claimsWithData(cluster, await siteClaims(session, name)).length === 0) return undefined;
+  return chooseStore(session, name, store).catch((error: unknown) => {
+    throw error instanceof PluginError ? notSavedError(name, error.message) : error;
+  });
+}
+
+async function warning(site: Site, primary: Site, store: string | undefined, flags: Flags): Promise<string> {
+  const { session, cluster } = site;
+  const [name, other] = [cluster.metadata.name, primary.cluster.metadata.name];
+  const claims = await siteClaims(session, name);
+  const names = claims.map(({ metadata }) => metadata.name).join(", ");
+  const filled = claimsWithData(cluster, claims);
+  const risk = onlyCopyRisk(cluster, primary.cluster, filled);
+  const data = [
+    ...laterWrites(cluster, primary.cluster),
+    ...(risk === undefined ? [] : [`${name} may hold the only copy of writes, because ${risk}.`]),
+    store === undefined
+      ? `No snapshot is taken, so every write that ${other} lacks is lost.`
+      : `The data of ${name} is first saved in the EtcdBackupStore ${store}.`,
+  ];
+  const links = (await lostLinks(site, replicasOf(cluster), primary)).map((ordinal) => linkServiceName(name, ordinal));
+  const linking = `It creates the load balancers ${links.join(", ")}, and gives their hosts to ${other}, which then restarts its members one at a time.`;
+  return [
+    `This deletes ${describeData(cluster)} with its PVCs (${names || "none"}), and creates it again as a standby.`,
+    `It gets the data and the CA of ${describeData(primary.cluster)} in the context ${flags.partnerContext}.`,
+    ...(filled.length > 0 ? data : []),
+    ...(links.length > 0 ? [linking] : []),
+  ].join("\n");
 }
 
 function describeData({ metadata: { name }, status: { clusterID, highestRevision } = {} }: EtcdCluster): string {
@@ -78,12 +123,28 @@ function describeData({ metadata: { name }, status: { clusterID, highestRevision
 }
 
 /** The operator records revisions from time to time, so the count is a lower bound. */
-function describeLoss({ metadata: { name }, status }: EtcdCluster, primary: EtcdCluster): string {
+function laterWrites({ metadata: { name }, status }: EtcdCluster, primary: EtcdCluster): readonly string[] {
   const { formerClusterID, revision } = primary.status?.lastFailover ?? {};
-  if (revision === undefined || formerClusterID !== status?.clusterID) return "All other writes are lost.";
+  if (revision === undefined || formerClusterID !== status?.clusterID) return [];
   const later = (status?.highestRevision ?? 0) - revision;
   const count = later > 0 ? `at least ${String(later)}` : "none observed";
-  return `The failover has kept the writes up to revision ${String(revision)}. The later writes of ${name} are lost (${count}).`;
+  return [
+    `${primary.metadata.name} has the writes up to revision ${String(revision)}, and lacks the later ones of ${name} (${count}).`,
+  ];
+}
+
+/** Names the snapshots even if the command fails, because the volumes may be gone by then. */
+function printSaved({ session, cluster }: Site, [best, ...others]: readonly SavedData[], { output }: Flags): void {
+  if (!best) return;
+  const { name } = cluster.metadata;
+  for (const { backup, revision } of others)
+    session.printNote(`The EtcdBackup ${backup}, at revision ${String(revision)}, may have other writes of ${name}.`);
+  const { stdout, stderr } = session.streams;
+  (output ? stderr : stdout).write(`${wayBack(session, name, best, timestampedName(name, CLUSTER_NAME_MAX))}\n`);
+}
+
+function replicasOf({ spec, status }: EtcdCluster): number {
+  return spec.replicas || (status?.voters ?? 0);
 }
 
 /** The primary's CA may have been replaced while the site was away. */

@@ -14,6 +14,7 @@ import { relativeTime } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { parsePoint, describePoint, type PointInTime } from "../point-in-time.ts";
 import { portableSettings } from "../portable-settings.ts";
+import { printAftermath, standbyConsequence, wayBack } from "../replaced-data.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
@@ -23,6 +24,8 @@ const RESTORED_SUFFIX = "-restored";
 /** The operator's messages refer to fields of the objects, and this command sets those fields from its flags. */
 const SOURCE_FLAGS_ADVICE =
   "This command names the source with --source-namespace, --source-uid and --source-cluster-id";
+const NOT_SAVED_ADVICE =
+  "With this command, --replaced-store saves the data in another store, and --discard-writes deletes it without a snapshot";
 
 interface Flags extends ChangeFlags {
   readonly backup?: string;
@@ -33,6 +36,8 @@ interface Flags extends ChangeFlags {
   readonly sourceClusterId?: string;
   readonly into?: string;
   readonly inPlace?: true;
+  readonly replacedStore?: string;
+  readonly discardWrites?: true;
   readonly size?: string;
   readonly bumpRevision?: true;
 }
@@ -68,23 +73,30 @@ export function addRestore(program: Command, open: OpenSession): void {
       "--bump-revision",
       "make the original's clients list again when they use the new cluster; --in-place always does",
     )
-    .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]));
+    .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]))
+    .option("--replaced-store <name>", "with --in-place, the store that saves the current data (default: the backup's)")
+    .addOption(
+      new Option("--discard-writes", "with --in-place, delete the current data without a snapshot").conflicts(
+        "replacedStore",
+      ),
+    );
   addChangeFlags(command).action(async (name: string, flags: Flags) => restore(await open(), name, flags));
 }
 
 async function restore(session: Session, name: string, flags: Flags): Promise<void> {
   if (flags.sourceClusterId !== undefined && !flags.to)
     throw new PluginError("--source-cluster-id chooses a part of the archive: add --to, or remove it");
+  const replacedData = await replacedDataField(session, name, flags);
   const inPlaceCluster = flags.inPlace && (await session.cluster(name));
   if (inPlaceCluster) {
     await warnIfStale(session, inPlaceCluster);
     requireActive(inPlaceCluster);
   }
   const backup = await chooseBackup(session, name, flags);
-  const { source, writes } = await buildRestoreSource(session, name, flags, backup);
+  const { source, store, writes } = await buildRestoreSource(session, name, flags, backup);
   const original = inPlaceCluster ?? (await findOriginalCluster(session, name, flags));
   const target = inPlaceCluster
-    ? { clusterName: name, inPlace: true }
+    ? { clusterName: name, inPlace: true, ...(replacedData && { replacedData }) }
     : {
         clusterName: await chooseClusterName(session, name, flags.into),
         template: restoreTemplate(original && forThisNamespace(session, original), backup, flags.size),
@@ -95,14 +107,41 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
   await makeChange(session, flags, {
     cluster: original,
     writes: [...writes, { kind: restoreKind, object }],
-    ...(inPlaceCluster && { dataLossWarning: describeDataLoss(inPlaceCluster, flags.to ?? backup) }),
-    progress: async () => {
-      const current = await session.client.get(restoreKind, metadata);
-      const { state, message } = restoreProgress(current);
-      const needsAdvice = state === "Failed" && (await hasSearchFailed(session, current));
-      return { state, message: needsAdvice ? `${message}. ${SOURCE_FLAGS_ADVICE}` : message };
-    },
+    ...(inPlaceCluster && {
+      dataLossWarning: [
+        describeReplacement(inPlaceCluster, flags.to ?? backup),
+        flags.discardWrites
+          ? "No snapshot is taken of the current data, so it is lost."
+          : `The current data is first saved in the EtcdBackupStore ${flags.replacedStore ?? store}, so you can bring it back.`,
+        ...standbyConsequence(session, inPlaceCluster),
+      ].join("\n"),
+    }),
+    progress: async () => withAdvice(session, await session.client.get(restoreKind, metadata)),
   });
+}
+
+/** Returns the EtcdRestore's `spec.replacedData`, if a flag sets it. */
+async function replacedDataField(session: Session, name: string, flags: Flags): Promise<object | undefined> {
+  const { replacedStore, discardWrites, inPlace } = flags;
+  if (replacedStore === undefined && !discardWrites) return undefined;
+  if (!inPlace)
+    throw new PluginError("--replaced-store and --discard-writes concern a cluster's current data: add --in-place");
+  if (discardWrites) return { discard: true };
+  return { storeRef: { name: await chooseStore(session, name, replacedStore, "--replaced-store") } };
+}
+
+/** Returns the progress of an EtcdRestore. Its last message names the flags that help, or the way back. */
+async function withAdvice(session: Session, current: EtcdRestore): Promise<Progress> {
+  const { state, message } = restoreProgress(current);
+  const { spec, status } = current;
+  if (state === "Failed" && findCondition(status?.conditions, "Failed")?.reason === "ReplacedDataNotSaved")
+    return { state, message: `${message}. ${NOT_SAVED_ADVICE}` };
+  if (state === "Failed" && (await hasSearchFailed(session, current)))
+    return { state, message: `${message}. ${SOURCE_FLAGS_ADVICE}` };
+  if (state !== "Done" || !spec.inPlace) return { state, message };
+  printAftermath(session, await session.cluster(spec.clusterName));
+  const saved = status?.replacedData;
+  return { state, message: saved ? `${message}\n${wayBack(session, spec.clusterName, saved)}` : message };
 }
 
 /** Returns the cluster that was backed up, if it still exists and the user may read it. */
@@ -147,14 +186,24 @@ async function buildRestoreSource(
   cluster: string,
   { to, store, sourceNamespace: namespace, sourceUid: clusterUID, sourceClusterId: clusterID }: Flags,
   backup: EtcdBackup | undefined,
-): Promise<{ readonly source: object; readonly writes: readonly Write[] }> {
-  if (backup && !to) return { source: { backupRef: { name: backup.metadata.name } }, writes: [] };
+): Promise<{ readonly source: object; readonly store: string; readonly writes: readonly Write[] }> {
+  if (backup && !to)
+    return { source: { backupRef: { name: backup.metadata.name } }, store: backup.spec.storeRef.name, writes: [] };
   const storeRef = { name: await chooseStore(session, cluster, store) };
-  if (!to) return { source: { latest: { storeRef, clusterName: cluster, namespace, clusterUID } }, writes: [] };
+  if (!to)
+    return {
+      source: { latest: { storeRef, clusterName: cluster, namespace, clusterUID } },
+      store: storeRef.name,
+      writes: [],
+    };
   const metadata = session.key(timestampedName(`${cluster}-rebuilt`, BACKUP_NAME_MAX));
   const spec = { clusterRef: { name: cluster }, storeRef, fromArchive: { ...to, namespace, clusterUID, clusterID } };
   const object = { apiVersion: API_VERSION, kind: backupKind.kind, metadata, spec };
-  return { source: { backupRef: { name: metadata.name } }, writes: [{ kind: backupKind, object }] };
+  return {
+    source: { backupRef: { name: metadata.name } },
+    store: storeRef.name,
+    writes: [{ kind: backupKind, object }],
+  };
 }
 
 /** Returns the EtcdBackup to restore, or undefined if the operator has to find the newest backup in a store. */
@@ -192,24 +241,24 @@ async function chooseClusterName(session: Session, original: string, into: strin
   return name;
 }
 
-function describeDataLoss(
+function describeReplacement(
   { metadata: { name }, status }: EtcdCluster,
   backup: EtcdBackup | PointInTime | undefined,
 ): string {
   const outage = `${name} is unavailable during the restore.`;
   if (backup && !("spec" in backup))
-    return `This returns ${name} to ${describePoint(backup)}. Every later write is lost. ${outage}`;
+    return `This returns ${name} to ${describePoint(backup)}, without any later write. ${outage}`;
   if (!backup)
-    return `This replaces the data of ${name} with the store's newest backup. Every later write is lost. ${outage}`;
+    return `This replaces the data of ${name} with the store's newest backup, without any later write. ${outage}`;
   const { revision = 0, startedAt = "", clusterID } = backup.status ?? {};
   const sourceCluster = backup.spec.clusterRef.name;
   const backupDescription = `EtcdBackup ${backup.metadata.name} of ${sourceCluster}, taken at ${startedAt} (${relativeTime(startedAt, Date.now())})`;
   const newerRevisions = (status?.highestRevision ?? 0) - revision;
-  const lostWritesText =
+  const difference =
     clusterID === status?.clusterID
-      ? `Every write after revision ${String(revision)} is lost${newerRevisions > 0 ? ` (at least ${String(newerRevisions)} revisions)` : ""}.`
-      : "All current data is lost, because the backup has another cluster ID.";
-  return `This replaces the data of ${name} with ${backupDescription}. ${lostWritesText} ${outage}`;
+      ? `It lacks every write after revision ${String(revision)}${newerRevisions > 0 ? ` (at least ${String(newerRevisions)} revisions)` : ""}.`
+      : "That backup has another cluster ID.";
+  return `This replaces the data of ${name} with ${backupDescription}. ${difference} ${outage}`;
 }
 
 /** Returns the progress of an EtcdRestore. */
@@ -218,7 +267,5 @@ export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
   if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
   if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
   if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
-  const result = `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on`;
-  // After an in-place restore, the status message also describes the data that was replaced.
-  return { state: "Done", message: spec.inPlace ? `${result}. ${message}` : result };
+  return { state: "Done", message: `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on` };
 }

@@ -1,14 +1,15 @@
 import { deleteObject } from "../../kube/delete-object.ts";
 import { claimKind } from "../../kube/kinds.ts";
-import type { KubeObject } from "../../kube/kube-object.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { LABELS, ordinalOfClaim } from "../../types/names.ts";
 import { follow, type Progress } from "../follow.ts";
 import type { Session } from "../session.ts";
 import type { Site } from "./partner-site.ts";
 
+export type SiteClaim = NonNullable<(typeof claimKind)["objects"]>;
+
 /** Lists the members' claims of a cluster, and of earlier clusters of the same name. */
-export async function siteClaims(session: Session, name: string): Promise<readonly KubeObject[]> {
+export async function siteClaims(session: Session, name: string): Promise<readonly SiteClaim[]> {
   const claims = await session.list(claimKind, { [LABELS.cluster]: name });
   return claims.filter(({ metadata }) => ordinalOfClaim(name, metadata.name) !== undefined);
 }

@@ -53,6 +53,9 @@ export interface ClusterSummary {
   readonly voters: number | undefined;
   readonly leader: string | undefined;
   readonly partner: EtcdClusterStatus["partner"];
+  readonly seeding: EtcdClusterStatus["seeding"];
+  readonly lineage: EtcdClusterStatus["lineage"];
+  readonly replacedData: EtcdClusterStatus["replacedData"];
   readonly version: string | undefined;
   readonly etcdVersion: string | undefined;
   readonly endpoint: string | undefined;
@@ -96,6 +99,9 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     voters: isTakingOver(status) || spec.replicas === 0 ? undefined : status.voters,
     leader: isLeaderKnownNow ? members.find(({ role }) => role === "Leader")?.name : recordedLeader,
     partner: status.partner,
+    seeding: status.seeding,
+    lineage: status.lineage,
+    replacedData: status.replacedData,
     version: status.version,
     etcdVersion: status.etcdVersion,
     endpoint: status.endpoints?.client,

@@ -1,5 +1,6 @@
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { memberProgressText } from "../../types/cluster/member-progress.ts";
+import type { ParentCluster } from "../../types/cluster/seeding-schema.ts";
 import { formatBytes } from "../../types/format-bytes.ts";
 import { relativeTime, formatTable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
@@ -38,6 +39,7 @@ function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): r
   return [
     ["Cluster:", colorize("bold", `${namespace}/${name}`)],
     ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
+    ...descentRows(summary),
     ...partnerRows(summary, nowMs),
     ["Members:", membersText(summary)],
     ...summary.members.flatMap((member) => progressRows(member, nowMs)),
@@ -67,6 +69,20 @@ function membersText({ members, replicas, voters = replicas, stale, leader, part
       ? `voters in ${partner.name}`
       : `leader ${leader ?? (stale || unknown > 0 ? "unknown" : "none")}`,
   ].join(", ");
+}
+
+function descentRows({ seeding, lineage, replacedData }: ClusterSummary): readonly (readonly string[])[] {
+  if (seeding) return [["Seeding:", `${seeding.cause}${parentText(seeding.parent)}, in the phase ${seeding.phase}`]];
+  return [
+    ...(lineage && lineage.cause !== "Create" ? [["Origin:", `${lineage.cause}${parentText(lineage.parent)}`]] : []),
+    ...(replacedData ? [["Replaced data:", `${replacedData.backup}, revision ${String(replacedData.revision)}`]] : []),
+  ];
+}
+
+function parentText(parent: ParentCluster | undefined): string {
+  if (!parent) return "";
+  const { clusterID, revision, member } = parent;
+  return ` from the cluster ${clusterID}${revision === undefined ? "" : ` at revision ${String(revision)}`}${member === undefined ? "" : ` (${member})`}`;
 }
 
 function partnerRows({ partner }: ClusterSummary, nowMs: number): readonly (readonly string[])[] {

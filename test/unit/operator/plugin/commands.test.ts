@@ -404,10 +404,51 @@ describe("restore", () => {
     expect((await run(`restore ${flags}`)).stderr.includes("--source-uid")).toBe(expected);
   });
 
-  test("an in-place restore passes on what the operator reports about the previous data", async () => {
-    const message = "The archive has the previous data up to revision 9";
-    setStatusOnCreate("EtcdRestore", "restores", { phase: "Completed", restoredRevision: 70, message });
-    expect((await run("restore x --in-place -y")).stdout).toContain(`x is restored, from revision 70 on. ${message}\n`);
+  test("an in-place restore names kept copies, and ends with a command that brings the replaced data back", async () => {
+    createVerifiedBackup("saved", "2026-01-01T00:00:00Z", { member: "x-1", fromVolume: true });
+    objects.setStatus("clusters", "x", {
+      conditions: [{ type: "VolumesKept", status: "True", message: "data-x-2 stays" }],
+    });
+    const replacedData = { backup: "saved", revision: 50 };
+    setStatusOnCreate("EtcdRestore", "restores", { phase: "Completed", restoredRevision: 70, replacedData });
+    const { stdout, stderr } = await run(`restore x --in-place -y --context here --kubeconfig ${kubeconfig}`);
+    const flags = `x --backup saved --in-place --kubeconfig=${kubeconfig} --context here -n ns`;
+    expect([stdout.trim().split("\n").at(-1), stderr]).toEqual([
+      `  kubectl kvorum restore ${flags}`,
+      expect.stringContaining("data-x-2 stays"),
+    ]);
+    expect(await restoreSpec(flags)).toMatchObject({ inPlace: true, source: { backupRef: { name: "saved" } } });
+  });
+
+  test.each([
+    ["", undefined, "first saved in the EtcdBackupStore s,"],
+    [" --replaced-store other", { storeRef: { name: "other" } }, "first saved in the EtcdBackupStore other,"],
+    [" --discard-writes", { discard: true }, "so it is lost"],
+  ])("--in-place%s says what becomes of the current data", async (flags, replacedData, text) => {
+    createVerifiedBackup("b", "2026-01-01T00:00:00Z");
+    objects.create("stores", { ...etcdBackupStore(BUCKET), metadata: { name: "other" } });
+    const { stdout, stderr } = await run(`restore x --dry-run --in-place${flags}`);
+    expect([parse(stdout).spec.replacedData, stderr]).toEqual([replacedData, expect.stringContaining(text)]);
+  });
+
+  test.each([
+    ["--discard-writes", "add --in-place"],
+    ["--in-place --replaced-store typo", "set --replaced-store to one of s"],
+    ["--in-place --replaced-store s --discard-writes", "cannot be used with"],
+  ])("restore x %s changes nothing", async (flags, text) => {
+    expect([(await run(`restore x -y ${flags}`)).stderr, writes()]).toEqual([expect.stringContaining(text), []]);
+  });
+
+  test("a refusal for want of a snapshot names both flags", async () => {
+    setStatusOnCreate("EtcdRestore", "restores", failedStatus("ReplacedDataNotSaved"));
+    expect((await run("restore x --in-place -y")).stderr).toMatch(/--replaced-store.*--discard-writes/);
+  });
+
+  test("the question for a primary names the consequence for its standby, and the command that follows", async () => {
+    objects.patch("clusters", "x", { spec: { partner: { name: "y", namespace: "far", peers: [] } } });
+    expect((await run("restore x --in-place --context here")).stderr).toMatch(
+      /standby y .*does not follow.*"kubectl kvorum rejoin y -n far --context STANDBY_CONTEXT --partner-context here"[^]*Continue/,
+    );
   });
 
   test.each([
@@ -418,7 +459,7 @@ describe("restore", () => {
   ])("an in-place restore warns of the data loss, and the answer %j creates %i objects", async (answer, count) => {
     createVerifiedBackup("b", "2026-01-01T00:00:00Z");
     const { code, stderr } = await run("restore x --in-place --no-wait", answer);
-    expect(stderr).toContain("Every write after revision 40 is lost (at least 10 revisions)");
+    expect(stderr).toContain("It lacks every write after revision 40 (at least 10 revisions)");
     expect([writes().length, code]).toEqual([count, 1 - count]);
   });
 });
@@ -470,27 +511,101 @@ describe("recover", () => {
         conditions: status.conditions.map((condition) => ({ ...condition, message: "x-0 has revision 1" })),
       }),
     ],
-  ])("selects the most advanced survivor from the planner's status, %s", async (_title, change) => {
+  ])("describes the most advanced survivor from the planner's status, %s", async (_title, change) => {
     objects.setStatus("clusters", "x", change(plannedStatus()));
     expect((await run("recover x -y --member x-2")).stderr).toContain("one of x-3, x-1, x-0");
     expect((await run("recover x -y --no-wait")).stderr).toMatch(
       /^x-3 has revision 70, term 3, .*\(none observed\)\.$/m,
     );
     expect(writes().map(({ body }) => body.spec.recovery)).toMatchObject([
-      { member: "x-3", quorumLostAt: "2026-01-02T03:04:05Z" },
+      { member: null, quorumLostAt: "2026-01-02T03:04:05Z" },
     ]);
   });
 
-  test("selects the best survivor, identifies the outage, and counts a repeat as a new attempt", async () => {
+  test("names no member unless asked to, identifies the outage, and counts a repeat as a new attempt", async () => {
     objects.setStatus("clusters", "x", quorumLostStatus);
     expect((await run("recover x -y --no-wait")).stderr).toContain(
       "x-2 has revision 9, term 2; later revisions would be lost",
     );
     await run("recover x -y --no-wait --member x-1");
     expect(writes().map(({ body }) => body.spec.recovery)).toEqual([
-      { member: "x-2", quorumLostAt: quorumLostStatus.quorumLostAt, storeRef: { name: "s" }, attempt: 1 },
-      { member: "x-1", quorumLostAt: quorumLostStatus.quorumLostAt, storeRef: { name: "s" }, attempt: 2 },
+      {
+        member: null,
+        insteadOf: null,
+        quorumLostAt: quorumLostStatus.quorumLostAt,
+        storeRef: { name: "s" },
+        attempt: 1,
+      },
+      {
+        member: "x-1",
+        insteadOf: null,
+        quorumLostAt: quorumLostStatus.quorumLostAt,
+        storeRef: { name: "s" },
+        attempt: 2,
+      },
     ]);
+  });
+
+  const request = { quorumLostAt: quorumLostStatus.quorumLostAt, storeRef: { name: "s" }, attempt: 1 };
+
+  /** The recovery from x-1 has stopped the members, and has found newer data on a volume. */
+  function blockAfterStop() {
+    objects.patch("clusters", "x", { spec: { recovery: { ...request, member: "x-1" } } });
+    objects.setStatus("clusters", "x", {
+      clusterID: null,
+      quorumLostAt: request.quorumLostAt,
+      restoring: { recoveryID: "r", formerClusterID: "c1" },
+      seeding: { cause: "Recovery", source: "Snapshot", phase: "Preserve" },
+      conditions: [{ type: "Ready", status: "False", reason: "RecoveryBlocked", message: "x-2 has newer data" }],
+    });
+  }
+
+  function reportAfterPatch(status) {
+    kube.fail(({ verb }) => {
+      if (writes().length === 0 || verb !== "get") return;
+      objects.setStatus("clusters", "x", {
+        observedGeneration: objects.get("clusters", "x").metadata.generation,
+        ...status,
+      });
+    });
+  }
+
+  test.each([
+    ["", request],
+    [" --member x-1 --instead-of x-2", { ...request, member: "x-1", insteadOf: "x-2" }],
+    [" --member x-1", { ...request, member: "x-1", attempt: 2 }],
+  ])("recover x%s amends a recovery that is blocked after the stop", async (flags, expected) => {
+    blockAfterStop();
+    expect((await run(`recover x -y --no-wait${flags}`)).stderr).toContain("x-2 has newer data");
+    expect(objects.get("clusters", "x").spec.recovery).toEqual(expected);
+  });
+
+  test("a blocked recovery of a named member names the flags that answer it", async () => {
+    blockAfterStop();
+    reportAfterPatch({});
+    expect((await run("recover x -y --member x-1")).stderr).toMatch(/error: RecoveryBlocked.*--instead-of/);
+    expect((await run("recover x -y --instead-of x-2")).stderr).toContain("add --member");
+  });
+
+  const recovered = { clusterID: "c2", restoring: null, seeding: null, quorumLostAt: null, conditions: [READY] };
+
+  test("says where the cluster continues, and how the replaced data returns", async () => {
+    blockAfterStop();
+    const lineage = { cause: "Recovery", parent: { clusterID: "c1", revision: 11, member: "x-2" } };
+    reportAfterPatch({ ...recovered, lineage, replacedData: { restoreUID: "r", backup: "b", revision: 11 } });
+    expect((await run("recover x -y")).stdout).toMatch(
+      /recovered from revision 11 of x-2, .*\n.*\n {2}kubectl kvorum restore x --backup b --in-place.* -n ns\n$/,
+    );
+    expect((await run("status x")).stdout).toMatch(
+      /Origin: +Recovery from the cluster c1 at revision 11 \(x-2\)\nReplaced data: +b,/,
+    );
+  });
+
+  test("an amended recovery that is rolled back is no success", async () => {
+    blockAfterStop();
+    expect((await run("status x")).stdout).toMatch(/Seeding: +Recovery, in the phase Preserve/);
+    reportAfterPatch({ ...recovered, clusterID: "c1" });
+    expect((await run("recover x -y")).stderr).toContain("the recovery was canceled");
   });
 
   test("rejects a healthy cluster, a member that is not a survivor, and a missing confirmation", async () => {

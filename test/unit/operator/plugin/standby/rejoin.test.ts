@@ -2,11 +2,13 @@ import { readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
+import { BUCKET, etcdBackupStore } from "../../../../support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();
 const REJOIN = "rejoin east --context east --partner-context west --timeout 1ms";
 const IN_SYNC = [...SERVING, condition("StandbyInSync", "True", "InSync")];
+const BOTH_WAYS = /--store.*--discard-writes/;
 const claims = () => east.objects.list("claims").map(({ metadata }) => metadata.name);
 
 /** West has failed over, and east is fenced. */
@@ -20,6 +22,44 @@ function failOver(eastSpec = {}) {
     const metadata = { name, labels: { "kvorum.io/cluster": cluster } };
     east.objects.create("claims", { kind: "PersistentVolumeClaim", metadata });
   }
+  east.objects.create("stores", etcdBackupStore(BUCKET));
+  const results = {};
+  east.kube.store.onChange(({ type, object: { kind, metadata, spec } }) => {
+    if (type !== "ADDED" || kind !== "EtcdBackup") return;
+    const result = results[`${spec.fromVolume ? "data-" : ""}${spec.member}`] ?? verified(1, 60);
+    queueMicrotask(() => east.objects.setStatus("backups", metadata.name, result));
+  });
+  return results;
+}
+
+const verified = (raftTerm, raftIndex, fields = {}) => ({
+  phase: "Verified",
+  clusterID: "c1",
+  raftTerm,
+  raftIndex,
+  revision: raftIndex - 10,
+  ...fields,
+});
+const failed = (reason) => ({ phase: "Failed", message: reason, conditions: [condition("Failed", "True", reason)] });
+const backups = () =>
+  east.objects
+    .list("backups")
+    .map(({ spec }) => `${spec.member} ${spec.deletionPolicy}`)
+    .toSorted();
+
+function addClaim(ordinal, fields = {}) {
+  const metadata = { name: `data-east-${ordinal}`, labels: { "kvorum.io/cluster": "east" }, ...fields };
+  east.objects.create("claims", { kind: "PersistentVolumeClaim", metadata });
+}
+
+/** Starts a pod that stops when the site is fenced. */
+function startStoppablePod() {
+  east.startPod();
+  east.objects.patch("clusters", "east", { spec: { paused: false } });
+  east.after("patch", () => {
+    east.report({ conditions: [condition("Paused", "True", "Paused")] });
+    east.objects.delete("pods", "east-0");
+  });
 }
 
 const join = () => east.report({ partner: { ...east.partner, role: "Standby" }, conditions: IN_SYNC });
@@ -29,7 +69,9 @@ const standby = { partner: { role: "Standby" } };
 test("rejoin deletes the old site's volumes, and creates it again without its fence and its requests", async () => {
   failOver({ replicas: 5, bootstrap: { adopt: "u" }, recovery: { member: "east-0", quorumLostAt: "" } });
   const { uid } = east.cluster.metadata;
-  east.after("create", join);
+  east.kube.store.onChange(
+    ({ type, object }) => type === "ADDED" && object.kind === "EtcdCluster" && queueMicrotask(join),
+  );
   expect(await run(REJOIN, ["y\n"])).toMatchObject({ code: 0, stdout: expect.stringContaining("standby of west") });
   const { metadata, spec } = east.cluster;
   expect([metadata.uid === uid, spec.replicas, spec.partner.name]).toEqual([false, 5, "west"]);
@@ -72,19 +114,25 @@ test.each([
   ["a site with a kept copy", () => east.objects.patch("claims", "data-east-0", { metadata: { annotations: KEPT } })],
   ["a site with a higher revision", () => east.report({ highestRevision: 2e9 })],
   ["a site whose partner has never failed over", () => west.report({ life: null })],
-])("%s loses its volumes only with --discard-writes", async (_title, change) => {
+])("%s gets a warning, and without a store loses its volumes only with --discard-writes", async (_title, change) => {
   failOver();
   change();
-  expect([(await run(`${REJOIN} --yes`)).stderr, east.writes]).toEqual([expect.stringContaining("only copy"), []]);
-  expect([(await run(`${REJOIN} --yes --discard-writes --no-wait`)).code, claims().length]).toEqual([0, 2]);
+  expect((await run(`${REJOIN} --dry-run`)).stderr).toContain("only copy");
+  east.objects.delete("stores", "s");
+  expect([(await run(`${REJOIN} --yes`)).stderr, east.writes]).toEqual([expect.stringMatching(BOTH_WAYS), []]);
+  const { code, stderr } = await run(`${REJOIN} --yes --discard-writes --no-wait`);
+  expect([code, stderr, claims().length, backups()]).toEqual([0, expect.stringContaining("is lost"), 2, []]);
 });
 
-test("an EtcdCluster that was applied again beside retained PVCs rejoins with --discard-writes, although its pods wait", async () => {
+test("an EtcdCluster that was applied again beside retained PVCs saves them, although its pods wait", async () => {
   failOver();
   east.report({ clusterID: null, highestRevision: null, partner: null });
-  east.startPod();
-  expect([(await run(`${REJOIN} --yes`)).stderr, east.writes]).toEqual([expect.stringContaining("only copy"), []]);
-  expect([(await run(`${REJOIN} --yes --discard-writes --no-wait`)).code, claims().length]).toEqual([0, 2]);
+  startStoppablePod();
+  expect([(await run(`${REJOIN} --yes --no-wait`)).code, claims().length, backups()]).toEqual([
+    0,
+    2,
+    ["east-0 Retain"],
+  ]);
 });
 
 test("a site that is adopting its volumes rejoins only once its operator has refused that", async () => {
@@ -124,7 +172,7 @@ test.each([
   expect(parse(readFileSync(/apply (\S+)/.exec(stderr)[1], "utf8")).spec.partner.name).toBe("west");
 });
 
-test("a site that was in a switchover rejoins without --discard-writes, and hears how many writes it loses", async () => {
+test("a site that was in a switchover hears how many of its writes the primary lacks", async () => {
   failOver();
   east.report({ partner: { role: "Switching" } });
   west.report({ lastFailover: { formerClusterID: "c1", revision: 35 } });
@@ -140,11 +188,125 @@ test("rejoin changes nothing while the site has no host for a member that a kept
 });
 
 test.each([
-  ["c2", 0],
-  ["another", 1],
-])("beside an adopted primary, rejoin of a site whose successor is %s exits with %i", async (successor, code) => {
-  failOver();
-  west.report({ life: null });
-  east.objects.patch("claims", "data-east-0", { metadata: { annotations: { "kvorum.io/successor": successor } } });
-  expect((await run(`${REJOIN} --dry-run`)).code).toBe(code);
+  ["c2", false],
+  ["another", true],
+])(
+  "beside an adopted primary, a site whose successor is %s may hold the only copy: %s",
+  async (successor, expected) => {
+    failOver();
+    west.report({ life: null });
+    east.objects.patch("claims", "data-east-0", { metadata: { annotations: { "kvorum.io/successor": successor } } });
+    expect((await run(`${REJOIN} --dry-run`)).stderr.includes("only copy")).toBe(expected);
+  },
+);
+
+test.each([
+  ["the longest log", [verified(2, 60), verified(2, 70), verified(2, 65)], [1]],
+  ["the later term, and a longer log of an earlier one", [verified(2, 90), verified(3, 70), verified(3, 65)], [1, 0]],
+  [
+    "a log with a problem, and the best sound one",
+    [verified(2, 60), verified(2, 70, { logTrouble: "torn" }), verified(2, 65)],
+    [1, 2],
+  ],
+  ["the data of each cluster ID", [verified(2, 60), verified(2, 50, { clusterID: "c0" }), verified(2, 65)], [2, 1]],
+  ["the only volume with data", [failed("VolumeEmpty"), failed("VolumeEmpty"), verified(2, 65)], [2]],
+])("rejoin keeps a snapshot of %s, and ends with the command that restores it", async (_title, volumes, kept) => {
+  Object.assign(failOver(), Object.fromEntries(volumes.map((result, ordinal) => [`data-east-${ordinal}`, result])));
+  [1, 2].forEach((ordinal) => addClaim(ordinal));
+  const { code, stdout } = await run(`${REJOIN} --yes --no-wait`);
+  expect([code, backups()]).toEqual([0, kept.map((ordinal) => `east-${ordinal} Retain`).toSorted()]);
+  const command = stdout.trim().split("\n").at(-1).replace("  kubectl kvorum ", "");
+  const { spec } = parse((await run(`${command} --dry-run`)).stdout);
+  expect(east.objects.get("backups", spec.source.backupRef.name)).toMatchObject({
+    metadata: { labels: { "kvorum.io/replaced-data": "true" } },
+    spec: { member: `east-${kept[0]}`, fromVolume: true },
+  });
+  expect([spec.inPlace, spec.template.partner]).toEqual([undefined, undefined]);
+});
+
+test("a kept copy gets its own snapshot, even if its log is shorter", async () => {
+  failOver()["data-east-1"] = verified(1, 20);
+  addClaim(1, { annotations: KEPT });
+  const { stderr } = await run(`${REJOIN} --yes --no-wait`);
+  expect([backups(), stderr]).toEqual([
+    ["east-0 Retain", "east-1 Retain"],
+    expect.stringMatching(/-v1, at revision 10/),
+  ]);
+});
+
+test.each([
+  ["StoreFull", BOTH_WAYS],
+  ["VolumeUnreadable", /kubectl delete pvc data-east-1.*--discard-writes/],
+])("if a volume's backup fails with %s, every volume stays", async (reason, advice) => {
+  failOver()["data-east-1"] = failed(reason);
+  addClaim(1);
+  const { code, stderr } = await run(`${REJOIN} --yes`);
+  expect([code, stderr, claims().length, east.cluster.spec.paused]).toEqual([
+    1,
+    expect.stringMatching(advice),
+    4,
+    true,
+  ]);
+});
+
+test.each([
+  ["the store fails", { "east-0": failed("StoreRefused") }, 1, 0],
+  ["a volume fails after the stop", { "data-east-0": failed("StoreFull") }, 1, 2],
+  ["its member gives no snapshot", { "east-0": failed("NoHealthyMember") }, 0, 1],
+  [
+    "its member has stopped",
+    { "east-0": { phase: "Pending", conditions: [condition("Complete", "False", "NoHealthyMember")] } },
+    0,
+    1,
+  ],
+  ["all backups succeed", {}, 0, 1],
+])(
+  "a running standby stops only once the store works, and does not stay paused: %s",
+  async (_title, results, code, pauses) => {
+    Object.assign(failOver(), results);
+    east.report({ ...standby, members: [{ name: "east-0", phase: "Running" }] });
+    startStoppablePod();
+    expect((await run(`${REJOIN} --yes --no-wait`)).code).toBe(code);
+    expect(east.writes.filter(({ body }) => typeof body?.spec?.paused === "boolean")).toHaveLength(pauses);
+    expect([Boolean(east.cluster.spec.paused), claims().length]).toEqual([false, 2 + code]);
+    if (code === 0) expect(backups()).toEqual(["east-0 Retain"]);
+  },
+);
+
+/** East has lost its namespace, and its manifest was applied again. */
+function loseNamespace() {
+  failOver({ replicas: 2 });
+  east.objects.delete("stores", "s");
+  east.report({ clusterID: null, highestRevision: null, partner: null });
+  const labels = { "kvorum.io/cluster-uid": east.cluster.metadata.uid };
+  east.objects.patch("claims", "data-east-0", { metadata: { labels } });
+  west.objects.patch("clusters", "west", { spec: { partner: { hosts: ["10.0.0.1", "10.0.0.2"] } } });
+  west.report({});
+  east.kube.store.onChange(({ type, object: { kind, metadata } }) => {
+    const status = { loadBalancer: { ingress: [{ hostname: metadata.name }] } };
+    if (type === "ADDED" && kind === "Service")
+      queueMicrotask(() => east.objects.setStatus("services", metadata.name, status));
+  });
+}
+
+test("after the loss of its namespace, a site needs no store, and gets link Services that the primary knows", async () => {
+  loseNamespace();
+  const metadata = { name: "west-0-link", labels: { "kvorum.io/link-of": "west" } };
+  west.objects.create("services", { apiVersion: "v1", kind: "Service", metadata });
+  const { code, stderr } = await run(`${REJOIN} --no-wait --annotation a=b`, ["y\n"]);
+  expect([code, stderr]).toEqual([
+    0,
+    expect.stringMatching(/creates the load balancers east-0-link, east-1-link[^]*Continue/),
+  ]);
+  expect(west.cluster.spec.partner.hosts).toEqual(["east-0-link", "east-1-link"]);
+  expect(east.objects.get("services", "east-1-link").metadata.annotations.a).toBe("b");
+});
+
+test("sites that are connected in another way get no link Services", async () => {
+  loseNamespace();
+  expect([(await run(`${REJOIN} --yes --no-wait`)).code, east.objects.list("services"), west.writes]).toEqual([
+    0,
+    [],
+    [],
+  ]);
 });
