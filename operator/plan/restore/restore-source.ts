@@ -1,4 +1,5 @@
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import { hasReplacedData } from "../../types/backup/replaced-data.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import type { FoundBackup } from "../../types/jobs/job-result.ts";
 import { findCondition } from "../../types/condition.ts";
@@ -134,7 +135,10 @@ function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: Restor
           ...(sha256 !== undefined && { sha256 }),
           ...(revision !== undefined && { revision }),
           ...(clusterID !== undefined && { clusterID }),
-          ...(backup.spec.member !== undefined && !isFinalBackup(backup) && { member: backup.spec.member }),
+          // Replaced data is meant to return into a cluster that has a quorum.
+          ...(backup.spec.member !== undefined &&
+            !isFinalBackup(backup) &&
+            !hasReplacedData(backup) && { member: backup.spec.member }),
         },
         objects,
       );

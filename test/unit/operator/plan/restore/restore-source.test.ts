@@ -18,3 +18,11 @@ test.each([
     snapshot: { storeRef: { name: "s" }, ...stored, member },
   });
 });
+
+test("a snapshot of replaced data names no member, so that it can be restored into a cluster with a quorum", () => {
+  const { metadata, spec } = etcdBackup({ member: "x-1" });
+  const status = { phase: "Verified", key: "k" };
+  const backup = { metadata: { ...metadata, labels: { "kvorum.io/replaced-data": "true" } }, spec, status };
+  const { snapshot } = restoreSource(etcdRestore(), { nowMs: 0, backup, hasStore: () => true });
+  expect(snapshot).toEqual({ storeRef: { name: "s" }, key: "k" });
+});
