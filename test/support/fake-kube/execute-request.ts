@@ -27,7 +27,7 @@ export interface FakeResponse {
 /** Executes any request but a watch. Throws a `StatusError` if the API server would reject it. */
 export function executeRequest(store: ObjectStore, request: FakeRequest): FakeResponse {
   const { body } = request;
-  const writer: Writer = { manager: request.manager, isStatus: request.subresource === "status" };
+  const writer: Writer = { manager: request.manager, isStatus: request.subresource === "status", isClient: true };
   switch (request.verb) {
     case "get":
       return { code: 200, body: store.get(request) };

@@ -52,7 +52,8 @@ const WRITES: ReadonlySet<FakeVerb> = new Set(["create", "update", "patch", "app
 
 /**
  * A fake Kubernetes API server with the behavior that an operator can observe. It keeps objects of any kind in memory,
- * and has no schemas, admission or controllers. It serves HTTP after `start`, and a `MemoryClient` calls it directly.
+ * and checks Kvorum's kinds against their schemas. It has no admission or controllers. It serves HTTP after `start`, and a
+ * `MemoryClient` calls it directly.
  */
 export class FakeKube {
   readonly store = new ObjectStore();

@@ -5,6 +5,8 @@ import { isEqual, type JsonObject, type ManagedEntry, type StoredObject } from "
 export interface Writer {
   readonly manager: string;
   readonly isStatus: boolean;
+  /** Whether the write comes through the API, which checks its schema. A fixture may store an incomplete object. */
+  readonly isClient?: boolean;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { isEqual, isObject, type JsonObject, type StoredObject } from "./json-object.ts";
 import { applyFields, takeOwnershipOfChanges, type Writer } from "./managed-fields.ts";
+import { schemaViolations } from "./schema-violations.ts";
 
 /** The objects that a request addresses. */
 export interface Target {
@@ -36,6 +37,8 @@ export class StatusError extends Error {
 
 /** Stores objects and their change history. It implements the API server's rules that affect the operator. */
 export class ObjectStore {
+  /** Why writes were rejected for breaking a CRD's schema. The operator would only retry them, so tests look here. */
+  readonly invalidWrites: string[] = [];
   readonly #objects = new Map<string, StoredObject>();
   readonly #listeners = new Set<(change: Change) => void>();
   #history: Change[] = [];
@@ -101,6 +104,7 @@ export class ObjectStore {
   create(target: Target, body: JsonObject, writer: Writer): StoredObject {
     const object = this.newObject(target, body);
     takeOwnershipOfChanges(undefined, object, writer);
+    this.#validate(target.resource, undefined, object, writer);
     return this.#save(target.resource, "ADDED", object);
   }
 
@@ -109,7 +113,7 @@ export class ObjectStore {
     this.#checkPreconditions(before, (body["metadata"] ?? {}) as JsonObject);
     const after = mergeWrite(before, structuredClone(body), writer.isStatus);
     takeOwnershipOfChanges(before, after, writer);
-    return this.#replace(target.resource, before, after);
+    return this.#replace(target.resource, before, after, writer);
   }
 
   mergePatch(target: Target, patch: JsonObject, writer: Writer): StoredObject {
@@ -118,7 +122,7 @@ export class ObjectStore {
     const patched = patchValue(before, patch) as JsonObject;
     const after = mergeWrite(before, patched, writer.isStatus);
     takeOwnershipOfChanges(before, after, writer);
-    return this.#replace(target.resource, before, after);
+    return this.#replace(target.resource, before, after, writer);
   }
 
   apply(
@@ -130,10 +134,13 @@ export class ObjectStore {
     if (!before) {
       const { apiVersion, kind, metadata } = applied;
       const bare = this.newObject(target, { apiVersion, kind, metadata: { name: (metadata as JsonObject)["name"] } });
-      return { object: this.#save(target.resource, "ADDED", applyFields(bare, applied, writer)), isNew: true };
+      const object = applyFields(bare, applied, writer);
+      this.#validate(target.resource, undefined, object, writer);
+      return { object: this.#save(target.resource, "ADDED", object), isNew: true };
     }
     this.#checkPreconditions(before, (applied["metadata"] ?? {}) as JsonObject);
-    return { object: this.#replace(target.resource, before, applyFields(before, applied, writer)), isNew: false };
+    const after = applyFields(before, applied, writer);
+    return { object: this.#replace(target.resource, before, after, writer), isNew: false };
   }
 
   delete(target: Target, preconditions: JsonObject): StoredObject {
@@ -180,8 +187,9 @@ export class ObjectStore {
     );
   }
 
-  #replace(resource: string, before: StoredObject, after: StoredObject): StoredObject {
+  #replace(resource: string, before: StoredObject, after: StoredObject, writer: Writer): StoredObject {
     if (isEqual(before, after)) return before;
+    this.#validate(resource, before, after, writer);
     if (!isEqual(contentOf(before), contentOf(after))) after.metadata.generation = before.metadata.generation + 1;
     const isFinalized =
       after.metadata.deletionTimestamp !== undefined && (after.metadata.finalizers ?? []).length === 0;
@@ -193,6 +201,17 @@ export class ObjectStore {
     const saved = this.#recordChange(resource, type, object);
     this.#objects.set(keyOf(resource, namespace, name), saved);
     return saved;
+  }
+
+  /** As in Kubernetes, a violation that the stored object already has does not block a write. */
+  #validate(resource: string, before: StoredObject | undefined, after: StoredObject, writer: Writer): void {
+    const violations = writer.isClient ? schemaViolations(resource, after) : [];
+    const existing = before && violations.length > 0 ? schemaViolations(resource, before) : [];
+    const added = violations.filter((violation) => !existing.includes(violation));
+    if (added.length === 0) return;
+    const message = `${resource} "${after.metadata.name}" is invalid: ${added.join("; ")}`;
+    this.invalidWrites.push(message);
+    throw new StatusError(422, "Invalid", message);
   }
 
   #remove(resource: string, object: StoredObject): StoredObject {

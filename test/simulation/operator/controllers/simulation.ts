@@ -40,7 +40,7 @@ export type KillPoint = `${FailpointName} ${string}`;
 export class Simulation {
   readonly clock = new ManualClock();
   readonly kube = new FakeKube();
-  readonly objects = new StoredObjects(this.kube.store);
+  readonly objects = new StoredObjects(this.kube.store, { isClient: true });
   readonly members = new SimulatedMembers(() => this.clock.nowMs);
   readonly environment = new SimulatedEnvironment(this.objects, this.members, () => this.clock.nowMs);
   /** A readable record of what happened, for debugging a failure. */
@@ -180,6 +180,8 @@ export class Simulation {
     this.beforeReconcile?.();
     const hadEvents = this.#stepEnvironment();
     await this.#stepOperator();
+    const [invalidWrite] = this.kube.store.invalidWrites;
+    if (invalidWrite !== undefined) throw new Error(invalidWrite);
     requireChartRole(this.kube.requestedPermissions);
     checkMembershipInvariants(this);
     if (!this.hasDisasters) this.#statusChecker.check(this, ROUND_MS);

@@ -1,4 +1,5 @@
 import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-object.ts";
+import type { Writer } from "../../../support/fake-kube/managed-fields.ts";
 import type { ObjectStore, Target } from "../../../support/fake-kube/object-store.ts";
 
 /** The only namespace in a simulation. */
@@ -35,9 +36,12 @@ export type Resource = keyof typeof RESOURCES_WITH_EVENTS;
 /** Reads and writes objects on behalf of users, Kubernetes controllers and kubelets. The operator does not use it. */
 export class StoredObjects {
   readonly store: ObjectStore;
+  readonly #writer: Writer;
 
-  constructor(store: ObjectStore) {
+  /** With `isClient`, the writes must pass the CRDs' schemas. */
+  constructor(store: ObjectStore, { isClient = false } = {}) {
     this.store = store;
+    this.#writer = { manager: "somebody", isStatus: false, isClient };
   }
 
   list(kind: Resource): readonly StoredObject[] {
@@ -55,17 +59,17 @@ export class StoredObjects {
   create(kind: Resource, object: object): StoredObject {
     const body = structuredClone(object) as JsonObject;
     const { name = "" } = body["metadata"] as { readonly name?: string };
-    return this.store.create(targetOf(kind, name), body, { manager: "somebody", isStatus: false });
+    return this.store.create(targetOf(kind, name), body, this.#writer);
   }
 
   patch(kind: Resource, name: string, patch: object): void {
     const body = structuredClone(patch) as JsonObject;
-    this.store.mergePatch(targetOf(kind, name), body, { manager: "somebody", isStatus: false });
+    this.store.mergePatch(targetOf(kind, name), body, this.#writer);
   }
 
   setStatus(kind: Resource, name: string, status: object): void {
     const body = structuredClone({ status }) as JsonObject;
-    this.store.mergePatch(targetOf(kind, name), body, { manager: "somebody", isStatus: true });
+    this.store.mergePatch(targetOf(kind, name), body, { ...this.#writer, isStatus: true });
   }
 
   delete(kind: Resource, name: string): void {

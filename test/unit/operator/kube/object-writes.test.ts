@@ -7,6 +7,7 @@ import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
 import type { DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
 import { patchStatus } from "../../../../operator/kube/patch-status.ts";
 import { setFinalizer } from "../../../../operator/kube/set-finalizer.ts";
+import { setCondition } from "../../../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
 
@@ -24,7 +25,7 @@ beforeEach(async () => {
   harness = await KubeHarness.start();
   client = harness.client();
   cachedObjects = [];
-  live = await client.create(clusterKind, { metadata: { namespace: "a", name: "db" } });
+  live = await client.create(clusterKind, { metadata: { namespace: "a", name: "db" }, spec: {} });
 });
 afterEach(() => harness.stop());
 
@@ -32,7 +33,8 @@ afterEach(() => harness.stop());
 const writeCount = () => harness.kube.writes.length - 1;
 
 describe("a status", () => {
-  const status = { replicas: 3, conditions: [{ type: "Available", status: "True" }], leader: "db-1" };
+  const conditions = setCondition([], { type: "Available", status: "True", reason: "Serving", message: "" }, 1, 0);
+  const status = { replicas: 3, conditions, leader: "db-1" };
 
   test("a status is written only if it has changed", async () => {
     live = await patchStatus(client, clusterKind, live, status, cache);
@@ -59,7 +61,7 @@ describe("a status", () => {
 
   test("a status is never written to another object of the same name", async () => {
     harness.kube.store.delete(clusterTarget, {});
-    await client.create(clusterKind, { metadata: { namespace: "a", name: "db" } });
+    await client.create(clusterKind, { metadata: { namespace: "a", name: "db" }, spec: {} });
     await expect(patchStatus(client, clusterKind, live, status, cache)).rejects.toMatchObject({
       fault: { kind: "Conflict" },
     });
