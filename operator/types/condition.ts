@@ -22,7 +22,7 @@ const CONDITION = {
   },
 } as const satisfies Schema;
 
-/** The schema of `status.conditions` for every kind. */
+/** The schema of `status.conditions`. An EtcdCluster has more types than this limit allows, and raises it. */
 export const CONDITIONS = {
   type: "array",
   description: "The latest observations of the object's state, one per condition type.",

@@ -1,6 +1,7 @@
 import { findCondition, type Condition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
-import type { ClusterConditionType, EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { ClusterConditionType } from "../../types/cluster/cluster-condition-types.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { ClusterReason } from "../../types/cluster/condition-reason.ts";
 import { RUNBOOKS, runbookSuffix } from "../../types/cluster/runbook.ts";
 import { evenSizeWarning } from "../../types/cluster/even-size.ts";

@@ -5,6 +5,7 @@ import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int32, int64, flag, text, time } from "../schema/status-fields.ts";
 import { TLS_MODE_STATUS } from "../cluster-spec/tls-schema.ts";
+import { CLUSTER_CONDITIONS } from "./cluster-condition-types.ts";
 import { IMPAIRMENTS } from "./fault-report.ts";
 import { MEMBER_PROGRESS } from "./member-progress.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
@@ -324,7 +325,8 @@ export const ETCD_CLUSTER_STATUS = {
         time: time("When the backup completed."),
       },
     },
-    conditions: CONDITIONS,
+    // The operator keeps the conditions that another release or another controller has added, so they need room too.
+    conditions: { ...CONDITIONS, maxItems: 2 * Object.keys(CLUSTER_CONDITIONS).length },
   },
   "x-kubernetes-validations": [
     {

@@ -3207,7 +3207,7 @@ spec:
                 conditions:
                   type: array
                   description: The latest observations of the object's state, one per condition type.
-                  maxItems: 16
+                  maxItems: 34
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type

@@ -1,6 +1,6 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { ConditionUpdate } from "../../../types/condition.ts";
-import type { ClusterConditionType } from "../../../types/cluster/etcd-cluster.ts";
+import type { ClusterConditionType } from "../../../types/cluster/cluster-condition-types.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, healthyPodsRequiringLogin } from "../login-required.ts";
 import { memberDamage } from "../member-damage.ts";

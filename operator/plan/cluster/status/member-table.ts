@@ -1,6 +1,7 @@
 import { timestamp } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import { podName } from "../../../types/names.ts";
+import { truncateMessage } from "../../backup/status-message.ts";
 import { memberDamage } from "../member-damage.ts";
 import {
   claimAt,
@@ -69,7 +70,7 @@ function buildRow(
     ...(progress && { progress }),
     ...faultFields(observation, ordinal),
     ...nodeFields(observation, ordinal),
-    ...(!healthy && { message: unhealthyPodMessage(observation, ordinal) }),
+    ...(!healthy && { message: truncateMessage(unhealthyPodMessage(observation, ordinal)) }),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
   };
 }

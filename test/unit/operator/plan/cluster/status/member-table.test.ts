@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { memberTable, withPreviousStats } from "../../../../../../operator/plan/cluster/status/member-table.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
+import { text } from "../../../../../../operator/types/schema/status-fields.ts";
 import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
 
 const [EARLIER, NOW] = ["2026-01-01T00:00:00Z", timestamp(NOW_MS)];
@@ -101,4 +102,9 @@ test.each([
 
 test("a statistic that a member reports for the first time is shown at once", () => {
   expect(withPreviousStats([PREVIOUS], [{ name: "x-0", phase: "Running" }])).toEqual([PREVIOUS]);
+});
+
+test("a member's long message is cut to fit the status", () => {
+  const { message } = rowOf({ pods: [unreachable(0, {}, "x".repeat(5000))] });
+  expect(message.length).toBeLessThanOrEqual(text("").maxLength);
 });
