@@ -106,11 +106,10 @@ function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble 
  */
 function isReplacedData(manifest: Manifest, all: readonly Manifest[]): boolean {
   if (manifest.replacedData) return true;
-  const parse = ({ clusterName, backupName }: Manifest) => parseRecoveryBackupName(clusterName, backupName);
-  const name = parse(manifest);
+  const name = parseRecoveryBackupName(manifest.clusterName, manifest.backupName);
   if (!name) return false;
   const isRelated = (other: Manifest): boolean =>
-    parse(other)?.recoveryId === name.recoveryId ||
+    parseRecoveryBackupName(other.clusterName, other.backupName)?.recoveryId === name.recoveryId ||
     (other.clusterID === manifest.clusterID && isCompletedLater(manifest, other));
   return name.ordinal > 0 || all.some((other) => other !== manifest && isRelated(other));
 }

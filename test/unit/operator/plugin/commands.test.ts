@@ -492,6 +492,16 @@ describe("switchover", () => {
 
 const survivorRow = (name, rank, message) => ({ name, phase: "Running", survivor: { rank, message } });
 
+function reportAfterPatch(status) {
+  kube.fail(({ verb }) => {
+    if (writes().length === 0 || verb !== "get") return;
+    objects.setStatus("clusters", "x", {
+      observedGeneration: objects.get("clusters", "x").metadata.generation,
+      ...status,
+    });
+  });
+}
+
 describe("recover", () => {
   const quorumLostStatus = {
     quorumLostAt: "2026-01-01T00:00:00Z",
@@ -557,16 +567,6 @@ describe("recover", () => {
       restoring: { recoveryID: "r", formerClusterID: "c1" },
       seeding: { cause: "Recovery", source: "Snapshot", phase: "Preserve" },
       conditions: [{ type: "Ready", status: "False", reason: "RecoveryBlocked", message: "x-2 has newer data" }],
-    });
-  }
-
-  function reportAfterPatch(status) {
-    kube.fail(({ verb }) => {
-      if (writes().length === 0 || verb !== "get") return;
-      objects.setStatus("clusters", "x", {
-        observedGeneration: objects.get("clusters", "x").metadata.generation,
-        ...status,
-      });
     });
   }
 

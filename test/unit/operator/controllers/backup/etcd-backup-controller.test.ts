@@ -500,17 +500,18 @@ test("a Job whose pod is stranded on a dead node is created again", async () => 
   expect(status()["phase"]).not.toBe("Failed");
 });
 
+async function backUp(labels, clusterStatus = {}) {
+  await fixture.put("stores", etcdBackupStore(BUCKET));
+  await fixture.put("clusters", { ...etcdCluster(), status: clusterStatus } as never);
+  const claimLabels = { [LABELS.cluster]: "x", [LABELS.managedBy]: FIELD_MANAGER, [LABELS.clusterUid]: "earlier" };
+  const metadata = { name: "data-x-1", namespace: "ns", labels: claimLabels };
+  await fixture.put("claims", { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata } as never);
+  const backup = etcdBackup({ member: "x-1", fromVolume: true });
+  await fixture.put("backups", { ...backup, metadata: { ...backup.metadata, labels } } as never);
+  await reconcileUntilSettled();
+}
+
 describe("a volume that an earlier EtcdCluster has left", () => {
-  async function backUp(labels, clusterStatus = {}) {
-    await fixture.put("stores", etcdBackupStore(BUCKET));
-    await fixture.put("clusters", { ...etcdCluster(), status: clusterStatus } as never);
-    const claimLabels = { [LABELS.cluster]: "x", [LABELS.managedBy]: FIELD_MANAGER, [LABELS.clusterUid]: "earlier" };
-    const metadata = { name: "data-x-1", namespace: "ns", labels: claimLabels };
-    await fixture.put("claims", { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata } as never);
-    const backup = etcdBackup({ member: "x-1", fromVolume: true });
-    await fixture.put("backups", { ...backup, metadata: { ...backup.metadata, labels } } as never);
-    await reconcileUntilSettled();
-  }
   const REPLACED = { [LABELS.replacedData]: "true" };
 
   test("is read as replaced data", async () => {
