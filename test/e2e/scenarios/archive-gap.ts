@@ -9,14 +9,16 @@ import { runPlugin } from "../harness/run-plugin.ts";
 import { s3Client } from "../harness/s3-server.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
+import { longestGap } from "../observer/longest-gap.ts";
 
 const WAIT_OPTIONS = { timeoutMs: 240_000, everyMs: 500 };
+const MISSED_KEYS = 50;
 
 /**
  * Tests the continuous archive, which stores every change of a cluster in a series of objects called segments. The
  * scenario deletes two segments and checks that archiving recovers. It then runs a rehearsal, which is a trial restore
  * in a temporary Job. Finally it restores the cluster in place to an earlier time, and reverses that restore. The archiver
- * misses the last writes before that restore, so only the stopped members' volumes have them.
+ * misses the last writes before that restore, and a compaction removes their history.
  */
 export const scenario: Scenario = {
   title:
@@ -33,7 +35,8 @@ export const scenario: Scenario = {
     );
     const clients = new EtcdClients();
     if (!test.isPlain) clients.useTls(await test.certificate("x-connection", "x-client"));
-    const memberClients = async () => (await cluster.pods()).map(({ status }) => clients.forAddress(status.podIP));
+    const memberClients = async () =>
+      (await cluster.pods()).flatMap(({ status }) => (status.podIP ? [clients.forAddress(status.podIP)] : []));
     // The writer keeps using the original pods for as long as they respond.
     const originalMembers = await memberClients();
     const writer = new AppendingClient({ perSecond: 60, endpoints: () => originalMembers });
@@ -54,8 +57,12 @@ export const scenario: Scenario = {
       await checkUnschedulableRestore(test, cluster);
 
       const { time } = (await waitUntilArchiving(test)).archive;
-      const missedFrom = await stopArchiver(test, writer);
-      const restoreOutput = await restoreInPlace(test, time);
+      await stopArchiver(test);
+      await writeAndCompact(originalMembers[0]);
+      await refuseWithoutSnapshot(test, cluster, time);
+      const output = await measureOutage(test, memberClients, () =>
+        restoreInPlace(test, ["restore", "x", `--to=${time}`, "--in-place"]),
+      );
       await writer.stop();
       await patchArchiver(test, { template: { spec: { schedulingGates: null } } });
       const lastAcknowledgedRevision = Math.max(...writer.writes.map(({ revision }) => revision));
@@ -66,24 +73,18 @@ export const scenario: Scenario = {
         isExact && targetRevision < lastAcknowledgedRevision,
         `it has the writes up to revision ${targetRevision}, and none up to ${lastAcknowledgedRevision}`,
       );
-      const archivedRevision = Number(/previous data up to revision (\d+)$/m.exec(restoreOutput)?.[1]);
-      test.check(
-        archivedRevision >= lastAcknowledgedRevision && lastAcknowledgedRevision > missedFrom,
-        `the archive has revision ${archivedRevision}, the last acknowledged one is ${lastAcknowledgedRevision}, and the archiver was gone at ${missedFrom}`,
-      );
-      const { previous } = (await waitUntilArchiving(test)).archive;
-      const [{ outcome, volumes }] = (await cluster.status()).archiveTail.archives;
-      test.check(
-        outcome === "Complete" && previous.revision === archivedRevision,
-        `the schedule names revision ${previous.revision}, and the outcome is ${outcome}: ${JSON.stringify(volumes)}`,
-      );
+      test.check((await countMissed((await memberClients())[0])) === 0, "it lacks the keys that the archiver missed");
+      await waitUntilArchiving(test);
       const { stderr } = await runPlugin(test, ["undo", "x", "--as-root", "--prefix=appended/", `--to=${time}`]);
       test.check(
         stderr.includes("--into past"),
         `an undo to a time before the restore suggests an alternative: ${stderr}`,
       );
 
-      await restoreInPlace(test, lastAcknowledgedRevision);
+      const printed = output.trim().split("\n").at(-1).trim();
+      await restoreInPlace(test, printed.split(" ").slice(2));
+      const returned = await countMissed((await memberClients())[0]);
+      test.check(returned === MISSED_KEYS, `the printed command brings back ${returned} of those ${MISSED_KEYS} keys`);
       const keysAfterReversal = await readAppendedKeys((await memberClients())[0]);
       const lost = writer.writes.filter(({ key, revision }) => keysAfterReversal.get(key)?.modRevision !== revision);
       test.check(
@@ -121,8 +122,8 @@ function patchArchiver(test, spec) {
   return test.kubectl("patch", "deployment", "h-archiver", "--type=merge", `--patch=${JSON.stringify({ spec })}`);
 }
 
-/** Replaces the archiver with a pod that is never scheduled, and returns a revision from after the old pod has gone. */
-async function stopArchiver(test, writer) {
+/** Replaces the archiver with a pod that is never scheduled. */
+async function stopArchiver(test) {
   await patchArchiver(test, {
     strategy: { type: "Recreate", rollingUpdate: null },
     template: { spec: { schedulingGates: [{ name: "kvorum.io/test" }] } },
@@ -130,7 +131,56 @@ async function stopArchiver(test, writer) {
   const isGated = async () =>
     /^h-archiver-.*SchedulingGated/m.test(await test.kubectl("get", "pods")) ? true : undefined;
   await waitUntil("the archiver has stopped", isGated, WAIT_OPTIONS);
-  return Math.max(...writer.writes.map(({ revision }) => revision));
+}
+
+async function writeAndCompact({ kv }) {
+  for (let number = 0; number < MISSED_KEYS; number++) await kv.put({ key: Buffer.from(`missed/${number}`) });
+  const { header } = await kv.put({ key: Buffer.from("compacted") });
+  await kv.compact({ revision: header.revision, physical: true });
+}
+
+async function countMissed({ kv }) {
+  const range = { key: Buffer.from("missed/"), rangeEnd: Buffer.from("missed0"), countOnly: true };
+  return Number((await kv.range(range)).count);
+}
+
+async function refuseWithoutSnapshot(test, cluster, time) {
+  const stringData = { accessKeyId: "demo", secretAccessKey: "wrong" };
+  await test.apply({ apiVersion: "v1", kind: "Secret", metadata: { name: "wrong" }, stringData });
+  const { s3 } = JSON.parse(await test.kubectl("get", "etcdbackupstore", "s3", "-o=json")).spec;
+  await test.applyKvorum("EtcdBackupStore", "unwritable", { s3: { ...s3, credentialsSecretRef: { name: "wrong" } } });
+  const uidsBefore = await podUids(cluster);
+  const args = ["restore", "x", `--to=${time}`, "--in-place", "--replaced-store=unwritable", "--yes"];
+  const { code, stderr } = await runPlugin(test, args);
+  const message = stderr.trim().split("\n").at(-1);
+  test.check(
+    code === 1 && /--replaced-store.*--discard-writes/.test(message) && (await podUids(cluster)) === uidsBefore,
+    `if the current data cannot be saved, no member stops: ${message}`,
+  );
+}
+
+async function podUids(cluster) {
+  return (await cluster.pods()).map(({ metadata }) => metadata.deletionTimestamp ?? metadata.uid).join();
+}
+
+/** Reports the longest time during `action` in which no pod serves a linearizable read. */
+async function measureOutage(test, memberClients, action) {
+  const servedMs = [];
+  const request = { key: Buffer.from("compacted") };
+  const probe = async () => {
+    const results = await Promise.allSettled(
+      (await memberClients()).map(({ kv }) => kv.range(request, { timeoutMs: 1000 })),
+    );
+    if (results.some(({ status }) => status === "fulfilled")) servedMs.push(performance.now());
+  };
+  const finished = new AbortController();
+  const probeUntilFinished = async () => {
+    while (!finished.signal.aborted) await Promise.all([probe(), sleep(200)]);
+    await probe();
+  };
+  const [result] = await Promise.all([action().finally(() => finished.abort()), probeUntilFinished()]);
+  test.report(`no member served for ${(longestGap(servedMs) / 1000).toFixed(0)} s`);
+  return result;
 }
 
 async function loseTwoSegments(test) {
@@ -178,9 +228,7 @@ async function loseTwoSegments(test) {
 async function checkUnschedulableRestore(test, cluster) {
   const setHostnameLabel = (name) =>
     test.kubectl("label", "node", nodeName, `kubernetes.io/hostname=${name}`, "--overwrite");
-  const podUids = async () =>
-    (await cluster.pods()).map(({ metadata }) => metadata.deletionTimestamp ?? metadata.uid).join();
-  const uidsBefore = await podUids();
+  const uidsBefore = await podUids(cluster);
   await setHostnameLabel("elsewhere");
   try {
     const source = { latest: { storeRef: { name: "s3" } } };
@@ -190,16 +238,16 @@ async function checkUnschedulableRestore(test, cluster) {
       return message.includes("cannot be scheduled") ? message : undefined;
     };
     const message = await waitUntil("the restore waits for a node", poll, WAIT_OPTIONS);
-    test.check(message.includes("data-x-0") && (await podUids()) === uidsBefore, `no member stops: ${message}`);
+    test.check(message.includes("data-x-0") && (await podUids(cluster)) === uidsBefore, `no member stops: ${message}`);
     await test.kubectl("delete", "etcdrestore", "unplaceable", "--cascade=foreground");
   } finally {
     await setHostnameLabel(nodeName);
   }
 }
 
-async function restoreInPlace(test, point) {
-  const { code, stdout, text } = await runPlugin(test, ["restore", "x", `--to=${point}`, "--in-place", "--yes"]);
-  if (code !== 0) throw new Error(`the restore to ${point} failed:${text}`);
-  test.check(/x is restored/.test(stdout), `restored in place to ${point}: ${stdout.trim()}`);
+async function restoreInPlace(test, args) {
+  const { code, stdout, text } = await runPlugin(test, args, { input: "y\n" });
+  if (code !== 0) throw new Error(`kubectl kvorum ${args.join(" ")} failed:${text}`);
+  test.check(/x is restored/.test(stdout), `kubectl kvorum ${args.join(" ")}${text}`);
   return stdout;
 }

@@ -33,6 +33,11 @@ export const scenario: Scenario = {
     await waitForCompletedRestore(test, createdRestore.slice(createdRestore.indexOf("/") + 1));
     await restoredCluster.waitUntilSettled(3);
     test.report(`restored and settled after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
+    const { replacedData, lineage } = await restoredCluster.status();
+    test.check(
+      replacedData?.revision === revision + KEYS && lineage?.parent?.clusterID === oldClusterId,
+      `the status names the replaced data and the origin: ${JSON.stringify({ replacedData, lineage })}`,
+    );
     const servingMembers = await restoredCluster.servingMembers(3);
     const [firstMember] = servingMembers;
     const restoredKeys = firstMember ? await readAppendedKeys(firstMember.client) : new Map<string, never>();

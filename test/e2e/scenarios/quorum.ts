@@ -3,13 +3,18 @@ import { findCondition } from "../harness/cluster-under-test.ts";
 import { takeSnapshots } from "../harness/etcdutl.ts";
 import { checkNewIncarnation } from "../harness/check-new-incarnation.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
+import { etcdctlAsRoot, runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
+import { stopPod } from "../harness/stop-pod.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { readAppendedKeys } from "../observer/appending-client.ts";
 
+const LATE_KEYS = 9;
+
 /** Two of three disks are permanently lost, and a user follows the instructions in the status. */
 export const scenario: Scenario = {
-  title: "two of three disks are lost, and the cluster recovers from the third",
+  title:
+    "two of three disks are lost, and the cluster recovers from the third, and later from the newest stopped volume",
   needsS3: true,
   run: async (test) => {
     const originalCluster = await test.createCluster("x", { replicas: 3 });
@@ -66,15 +71,54 @@ export const scenario: Scenario = {
     await checkNewIncarnation(test, recoveredCluster, snapshots);
     await followRunbook(test, "recovery-blocked.md#withdraw");
     await test.checkInvariants(recoveredCluster, { except: ["I3", "I4"] });
+    await recoverFromStoppedVolume(test);
+    await insistOnOlderMember(test);
   },
 };
+
+async function recoverFromStoppedVolume(test: TestCase): Promise<void> {
+  await leaveOnlyLaggingMember(test, "first/");
+  const { code, stdout, text } = await runPlugin(test, ["recover", "x"], { input: "y\n" });
+  test.check(code === 0 && /recovered from revision \d+ of x-[12]/.test(stdout), `a stopped member's data wins${text}`);
+  test.check((await countKeys(test, "first/")) === LATE_KEYS, `the cluster has the ${LATE_KEYS} keys that x-0 lacked`);
+}
+
+async function insistOnOlderMember(test: TestCase): Promise<void> {
+  await leaveOnlyLaggingMember(test, "second/");
+  const named = ["recover", "x", "--member=x-0", "--yes"];
+  const blocked = await runPlugin(test, named);
+  const [, newer] = /error: RecoveryBlocked.*?(x-[12])/.exec(blocked.stderr) ?? [];
+  test.check(blocked.code === 1 && newer !== undefined, `a recovery from an older member stops${blocked.text}`);
+  const { code, stdout, text } = await runPlugin(test, [...named, `--instead-of=${newer}`]);
+  test.check(code === 0 && (await countKeys(test, "second/")) === 0, `it continues once a person insists${text}`);
+  const printed = stdout.trim().split("\n").at(-1).trim();
+  const reversal = await runPlugin(test, printed.split(" ").slice(2), { input: "y\n" });
+  const count = await countKeys(test, "second/");
+  test.check(count === LATE_KEYS, `its last command brings back ${count} of ${LATE_KEYS} keys${reversal.text}`);
+}
+
+/** Writes keys while x-0 is down, and then lets only x-0 run. */
+async function leaveOnlyLaggingMember(test: TestCase, prefix: string): Promise<void> {
+  await stopPod(test, "x-0");
+  await waitForReason(test, "Ready", "MemberUnhealthy");
+  for (let number = 0; number < LATE_KEYS; number++) await etcdctlAsRoot(test, "x", "put", prefix + number, "late");
+  await Promise.all(["x-1", "x-2"].map((pod) => stopPod(test, pod)));
+  await test.kubectl("delete", "pod", "x-0");
+  const isSurvivor = async () => (await test.objects.cluster("x")).status.members[0].survivor;
+  await waitUntil("only x-0 runs", isSurvivor, { timeoutMs: 120_000, everyMs: 500 });
+}
+
+async function countKeys(test: TestCase, prefix: string): Promise<number> {
+  const { code, stdout, text } = await etcdctlAsRoot(test, "x", "get", "--prefix", prefix, "--keys-only");
+  if (code !== 0) throw new Error(`x cannot be read:${text}`);
+  return stdout.split("\n").filter((line) => line.startsWith(prefix)).length;
+}
 
 /** Starts a recovery that fails because of wrong backup store credentials, and then corrects the credentials. */
 async function recoverWithWrongCredentials(test: TestCase): Promise<void> {
   const credentials = { SECRET: "s3-credentials", ACCESS_KEY: "demo", SECRET_KEY: "demo-secret" };
   await followRunbook(test, "store-refused.md#replace-the-keys", { ...credentials, SECRET_KEY: "wrong" });
-  await followRunbook(test, "quorum-lost.md#recover", { POD: "x-2", STORE: "s3" });
-  await waitForReason(test, "BackupReady", "StoreRefused");
+  await followRunbook(test, "quorum-lost.md#recover", { STORE: "s3" });
   await waitForReason(test, "Progressing", "RecoveryBlocked");
   await followRunbook(test, "store-refused.md#replace-the-keys", credentials);
 }

@@ -1,8 +1,9 @@
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { checkNoPrimary, claimUids, countKeys, WAIT, write } from "../harness/standby/site-checks.ts";
+import { checkNoPrimary, claimUids, countKeys, countSavedKeys, WAIT, write } from "../harness/standby/site-checks.ts";
 import { withCutLink } from "../harness/standby/site-link.ts";
 import { TwoSites } from "../harness/standby/two-sites.ts";
+import { stopPod } from "../harness/stop-pod.ts";
 
 const FENCE = "Fence a site by hand";
 const REJOIN = "Rejoin as the standby";
@@ -25,26 +26,14 @@ export const scenario: Scenario = {
 
 const withVariables = (variables) => (commands) => `${variables}\n${commands}`;
 
-/** The pod stays down until it is deleted. */
-async function stopPod(two, pod) {
-  const site = two.sites[pod.split("-")[0]];
-  await site.kubectl("set", "image", `pod/${pod}`, "*=localhost/missing:0");
-  await site.kubectl(
-    "wait",
-    `pod/${pod}`,
-    "--for=jsonpath={.status.containerStatuses[0].state.waiting}",
-    "--timeout=2m",
-  );
-}
-
 async function failOverToLaggingMember(two) {
   const { test, sites } = two;
-  await stopPod(two, "west-0");
+  await stopPod(sites.west, "west-0");
   await write(two, "east", "/app/late", WRITES);
   await countKeys(two, "west", "/app/late");
   await two.follow(FENCE);
   await two.waitForReason("east", "Ready", "Fenced");
-  await Promise.all(["west-1", "west-2"].map((pod) => stopPod(two, pod)));
+  await Promise.all(["west-1", "west-2"].map((pod) => stopPod(sites.west, pod)));
   await sites.west.kubectl("delete", "pod", "west-0");
   const ranksFirst = async () => (await two.cluster("west")).status.members[0].survivor;
   await waitUntil("only west-0 runs", ranksFirst, WAIT);
@@ -83,7 +72,9 @@ async function releaseAndRejoin(two) {
   await two.waitForReason("west", "Progressing", "AsWanted");
   const output = await two.follow(REJOIN);
   const isClear = output.includes(`at least ${WRITES})`) && !output.includes("two new sites");
-  two.test.check(isClear, `rejoin counts the writes that it discards\n${output}`);
+  two.test.check(isClear, `rejoin counts the writes that west lacks\n${output}`);
+  const saved = await countSavedKeys(two, "east", output, "/app/late");
+  two.test.check(saved === WRITES, `its last command brings back ${saved} of them`);
 }
 
 async function losePromotedDisk(two) {

@@ -1,7 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
-import { checkNoPrimary, claimUids, countKeys, TEMPTATION_MS, WAIT, write } from "../harness/standby/site-checks.ts";
+import {
+  checkNoPrimary,
+  claimUids,
+  countKeys,
+  countSavedKeys,
+  TEMPTATION_MS,
+  WAIT,
+  write,
+} from "../harness/standby/site-checks.ts";
 import { withCutLink } from "../harness/standby/site-link.ts";
 import { otherSite, TwoSites } from "../harness/standby/two-sites.ts";
 import { copyVolumes, restoreVolumes } from "../harness/standby/volume-copies.ts";
@@ -91,9 +99,12 @@ async function applyOldPrimaryAgain(two, old) {
   await two.patch(old, { bootstrap: { adopt: metadata.uid } });
   await two.waitForReason(old, "Ready", "PartnerIsPrimary");
   await checkNoPrimary(two, old);
-  const refusal = await two.follow(REJOIN, undefined, old).catch(String);
-  two.test.check(refusal.includes("--discard-writes"), `the retained volumes need a person's decision\n${refusal}`);
-  await two.follow(REJOIN, (commands) => commands.replace("rejoin", "rejoin --discard-writes"), old);
+  const output = await two.follow(REJOIN, undefined, old);
+  const saved = await countSavedKeys(two, old, output, `/app/from-${old}`);
+  two.test.check(
+    saved === WRITES,
+    `rejoin has saved the retained volumes, with ${saved} of ${WRITES} writes\n${output}`,
+  );
   await two.waitForReason(old, "Progressing", "AsWanted");
 }
 

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitUntil } from "../../../support/time/wait-until.ts";
+import { etcdctlAsRoot } from "../run-plugin.ts";
 
 /** Long enough for an operator to do what it must not. */
 export const TEMPTATION_MS = 20_000;
@@ -29,4 +30,16 @@ export async function checkNoPrimary(two, name) {
   await sleep(TEMPTATION_MS);
   const { status } = await two.cluster(name);
   two.test.check(status.readyReplicas === 0, `${status.readyReplicas} members of ${name} serve`);
+}
+
+/** Runs the command with which a rejoin has ended, and counts keys in the cluster that it creates. */
+export async function countSavedKeys(two, name, rejoinOutput, prefix) {
+  const command = rejoinOutput.trim().split("\n").at(-1);
+  const [, copy] = /--into (\S+)/.exec(command);
+  await two.shell(command);
+  const read = ["get", "--prefix", `${prefix}/`, "--keys-only"];
+  const { code, stdout, text } = await etcdctlAsRoot(two.sites[name], copy, ...read);
+  if (code !== 0) throw new Error(`${copy} cannot be read:${text}`);
+  await two.sites[name].kubectl("delete", "etcdcluster", copy);
+  return stdout.split("\n").filter((line) => line.startsWith(prefix)).length;
 }

@@ -45,20 +45,24 @@ export async function provideLoadBalancers(cleanUp, sites) {
   const services = Object.entries(sites).flatMap(([name, site]) =>
     [0, 1, 2].map((ordinal) => [site, `${name}-${ordinal}-link`] as const),
   );
-  for (const [index, [site, service]] of services.entries()) {
-    const host = await waitUntil(`${service} exists`, () => serviceAddress(site, service), {
-      timeoutMs: 60_000,
-      everyMs: 500,
-    });
-    const ip = `${addresses.rangePrefix}0.${129 + index}`;
-    execFileSync("ip", ["address", "replace", `${ip}/32`, "dev", linkName]);
-    // The relay also connects from its own address, so that a cut drops what the target sends too.
-    for (const port of [2379, 2380])
-      await startRelay(cleanUp, { host: ip, port }, { host, port, localAddress: ip }, ONE_WAY_MS);
-    // In any other mode, kube-proxy would bypass the relay.
-    const patch = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip, ipMode: "Proxy" }] } } });
-    await site.kubectl("patch", "service", service, "--subresource=status", `--patch=${patch}`);
-  }
+  for (const [index, [site, service]] of services.entries()) await provideLoadBalancer(cleanUp, site, service, index);
+}
+
+/** Gives one Service the load balancer address with this index, and returns that address. */
+export async function provideLoadBalancer(cleanUp, site, service, index) {
+  const host = await waitUntil(`${service} exists`, () => serviceAddress(site, service), {
+    timeoutMs: 60_000,
+    everyMs: 500,
+  });
+  const ip = `${addresses.rangePrefix}0.${129 + index}`;
+  execFileSync("ip", ["address", "replace", `${ip}/32`, "dev", linkName]);
+  // The relay also connects from its own address, so that a cut drops what the target sends too.
+  for (const port of [2379, 2380])
+    await startRelay(cleanUp, { host: ip, port }, { host, port, localAddress: ip }, ONE_WAY_MS);
+  // In any other mode, kube-proxy would bypass the relay.
+  const patch = JSON.stringify({ status: { loadBalancer: { ingress: [{ ip, ipMode: "Proxy" }] } } });
+  await site.kubectl("patch", "service", service, "--subresource=status", `--patch=${patch}`);
+  return ip;
 }
 
 /** Drops all packets between the sites while `action` runs. */

@@ -70,6 +70,7 @@ export class TwoSites {
     const permissions = [{ prefix: "/app/", access: "ReadWrite" }];
     await sites.east.applyKvorum("EtcdUser", "app", { clusterRef: { name: "east" }, login: "Password", permissions });
     await sites.east.kubectl("wait", "etcdcluster/east", "etcduser/app", "--for=condition=Ready", "--timeout=10m");
+    await sites.east.startS3();
     await beforeStandby();
     const fields = Object.entries(spec).map(([field, value]) => `\n  ${field}: ${JSON.stringify(value)}`);
     const withSpec = (commands) => commands.replace("auth: { enabled: true }", (auth) => auth + fields.join(""));
