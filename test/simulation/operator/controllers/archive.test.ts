@@ -16,6 +16,7 @@ let simulation;
 beforeEach(async () => {
   simulation = await Simulation.start();
   await createHealthyCluster(simulation);
+  simulation.environment.jobs.archives.histories.set(simulation.members.allRafts[0], []);
 });
 afterEach(() => simulation.stop());
 

@@ -36,7 +36,7 @@ export function endState({ objects, members, environment, objectNamesByUid }: Si
   }
   for (const [claimUid, { memberId }] of members.disks) lines.push(`disk ${claimUid}: ${memberId ?? "empty"}`);
   lines.push(
-    `stored: ${[...environment.jobs.stored].join(", ")}; ${String(environment.jobs.snapshotsUploaded)} snapshots uploaded`,
+    `stored: ${[...environment.jobs.stores.snapshots.keys()].join(", ")}; ${String(environment.jobs.snapshotsUploaded)} snapshots uploaded`,
   );
   lines.push(`${String(environment.podsCreated)} pods created`);
   return lines.map((line) => normalize(line, placeholders)).toSorted();

@@ -62,6 +62,6 @@ test("if the rejection stops in time, the backup is taken and the claims are del
       ? new KubeError({ kind: "Forbidden" }, "exceeded quota", { status: 403 })
       : undefined;
   await deleteCluster();
-  expect(simulation.environment.jobs.stored.size).toBe(1);
+  expect(simulation.environment.jobs.stores.snapshots.size).toBe(1);
   expect(simulation.objects.list("claims")).toEqual([]);
 });

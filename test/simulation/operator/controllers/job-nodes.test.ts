@@ -37,7 +37,7 @@ test.each([
   {
     job: "delete",
     begin: () => simulation.objects.delete("backups", "b"),
-    isDone: () => simulation.environment.jobs.stored.size === 0 && !simulation.objects.find("backups", "b"),
+    isDone: () => simulation.environment.jobs.stores.snapshots.size === 0 && !simulation.objects.find("backups", "b"),
   },
   {
     job: "find",

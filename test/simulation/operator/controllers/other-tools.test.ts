@@ -116,7 +116,7 @@ describe("deletion", () => {
       const name = finalBackupName("x", await createCluster({ ...PLAIN, ...WITH_FINAL_BACKUP }));
       await deleteCluster(cascade);
       expect(simulation.objects.list("backups")).toMatchObject([{ metadata: { name }, status: { phase: "Verified" } }]);
-      expect([...simulation.environment.jobs.stored]).toEqual([backup(name).status?.key]);
+      expect([...simulation.environment.jobs.stores.snapshots.keys()]).toEqual([backup(name).status?.key]);
       const traceIndex = (pattern: RegExp): number => simulation.trace.findIndex((entry) => pattern.test(entry));
       expect(traceIndex(/x-0 stops$/)).toBeLessThan(traceIndex(/^added EtcdBackup /));
       expect(traceIndex(new RegExp(`${name}-upload is complete`))).toBeLessThan(
@@ -186,7 +186,7 @@ describe("deletion", () => {
     await takeBackup(etcdBackup({ deletionPolicy: "Delete" }));
     deleteWithCascade(simulation, "backups", "b", "orphan");
     await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
-    expect(simulation.environment.jobs.stored.size).toBe(1);
+    expect(simulation.environment.jobs.stores.snapshots.size).toBe(1);
   });
 });
 
@@ -268,6 +268,7 @@ describe("objects that are created again with new UIDs", () => {
   });
 
   test("a cluster that was created by a restore adopts its volumes, although its spec names the snapshot", async () => {
+    simulation.environment.jobs.stores.addForeign("k");
     const formerUid = await createCluster({ ...PLAIN, bootstrap: { restore: { storeRef: { name: "s" }, key: "k" } } });
     const { clusterID } = simulation.cluster().status ?? {};
     await recreateAll(simulation);
@@ -281,7 +282,7 @@ describe("objects that are created again with new UIDs", () => {
     const copy = restoredCopy(simulation.objects.get("backups", "b")) as EtcdBackup;
     simulation.objects.create("backups", { ...copy, metadata: { ...copy.metadata, name: "c" } });
     await simulation.runUntil("it is verified", () => backup("c").status?.phase === "Verified");
-    expect(simulation.environment.jobs.stored.size).toBe(2);
+    expect(simulation.environment.jobs.stores.snapshots.size).toBe(2);
   });
 
   test.each([false, true])(
@@ -300,7 +301,7 @@ describe("objects that are created again with new UIDs", () => {
       await simulation.settle();
       simulation.objects.delete("backups", "b");
       await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
-      expect(simulation.environment.jobs.stored.size).toBe(ownsSnapshot ? 0 : 1);
+      expect(simulation.environment.jobs.stores.snapshots.size).toBe(ownsSnapshot ? 0 : 1);
     },
   );
 
@@ -313,12 +314,12 @@ describe("objects that are created again with new UIDs", () => {
     await simulation.settle();
     const key = backup().status?.key ?? "";
     expect(key).toMatch(/^other\//);
-    simulation.environment.jobs.stored.add(key);
+    simulation.environment.jobs.stores.addForeign(key);
     simulation.objects.patch("backups", "b", {
       metadata: { annotations: { [ANNOTATIONS.ownsSnapshot]: backup().metadata.uid } },
     });
     simulation.objects.delete("backups", "b");
     await simulation.runUntil("it is gone", () => uidsOf("backups").length === 0);
-    expect(simulation.environment.jobs.stored).toContain(key);
+    expect(simulation.environment.jobs.stores.snapshots.has(key)).toBe(true);
   });
 });

@@ -32,7 +32,7 @@ test("a recovery backs up a crashing member's volume after its pod is deleted an
   const positions = order.map((pattern) => simulation.trace.findLastIndex((entry) => pattern.test(entry)));
   expect(positions).not.toContain(-1);
   expect(positions).toEqual(positions.toSorted((a, b) => a - b));
-  expect(simulation.cluster().status?.lastBackup?.name).toMatch(/-2$/);
+  expect(simulation.cluster().status?.lastBackup).toBeUndefined();
 });
 
 test.each([
@@ -60,7 +60,7 @@ test("reports an unreadable volume, and completes the recovery", async () => {
   simulation.environment.jobs.volumeFailure = "VolumeUnreadable";
   requestRecovery(simulation);
   await waitUntilHealthy();
-  expect(condition("BackupReady")?.message).toMatch(/-v1 failed: block 7 is bad/);
+  expect(volumeBackups()).toMatchObject([{ spec: { member: "x-1" }, status: { phase: "Failed" } }]);
   expect(events).toContainEqual(
     expect.objectContaining({
       reason: "VolumeNotBackedUp",

@@ -32,7 +32,7 @@ test("a recovery request that is left in the spec is ignored during the next out
   expect([clusterStatus().clusterID, simulation.environment.jobs.snapshotsUploaded]).toEqual([clusterID, 1]);
   await recover();
   expect(clusterStatus().clusterID).not.toBe(clusterID);
-  expect(simulation.environment.jobs.stored.size).toBe(2);
+  expect(simulation.environment.jobs.stores.snapshots.size).toBe(2);
 });
 
 test("withdrawing a failed recovery restarts the surviving member, and the recovery can be requested again", async () => {
@@ -56,7 +56,7 @@ test("records the highest revision from members and from a restore, and keeps it
   await recover();
   simulation.objects.patch("clusters", "x", { spec: { replicas: 0 } });
   await simulation.runUntil("the cluster is hibernated", () => condition("Hibernated")?.status === "True");
-  expect(clusterStatus().highestRevision).toBe(1_000_000_900);
+  expect(clusterStatus().highestRevision).toBe(1_000_000_500);
 });
 
 function selectedPods(pods: readonly StoredObject[]): readonly string[] {

@@ -208,7 +208,7 @@ export const SCENARIOS: readonly Scenario[] = [
       simulation.objects.create("schedules", etcdBackupSchedule({ retention: { keepLast: 1 } }));
       const isTaken = (count: number): boolean =>
         simulation.environment.jobs.snapshotsUploaded === count &&
-        simulation.environment.jobs.stored.size === 1 &&
+        simulation.environment.jobs.stores.snapshots.size === 1 &&
         simulation.objects.list("backups").length === 1 &&
         simulation.objects
           .list("backups")

@@ -1,5 +1,8 @@
+import { ARCHIVE_ENDPOINT } from "../../../../operator/types/backup/manifest.ts";
 import type { JobErrorCode } from "../../../../operator/types/jobs/job-error-code.ts";
 import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
+import type { SimulatedRaft } from "./simulated-raft.ts";
+import { jobFailure } from "./simulated-stores.ts";
 
 /** The revisions on a stopped member's volume: the last one that it has applied, and the last one in its log. */
 interface VolumeHistory {
@@ -23,6 +26,16 @@ export class SimulatedArchives {
   compactRevision = 0;
   /** While this is set, the Jobs' pods stay in that state. */
   stuckAs: "Unschedulable" | "Running" | undefined;
+
+  /** The writes that an archiver has stored, by the cluster that they come from. */
+  readonly histories = new Map<SimulatedRaft, readonly number[]>();
+
+  /** Returns the newest data in the archive of a cluster, as a Job builds it. */
+  read({ clusterID }: { readonly clusterID?: string }) {
+    const [raft, history] =
+      [...this.histories].findLast(([{ clusterId }]) => clusterId === (clusterID ?? clusterId)) ?? [];
+    return raft ? { raft, history, endpoint: ARCHIVE_ENDPOINT } : jobFailure("TargetNotCovered", "there is no archive");
+  }
 
   append(store: string, claim: string, committedRevision: number): JobResult {
     this.reads.push(claim);

@@ -1,14 +1,19 @@
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import type { JobResult } from "../../../../operator/types/jobs/job-result.ts";
-import { findCondition, isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
+import { EXTERNAL_FOLDER, parseSnapshotKey } from "../../../../operator/types/backup/backup-layout.ts";
+import { VOLUME_SCHEME } from "../../../../operator/types/backup/manifest.ts";
+import { findCondition, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import { HIGHEST_REVISION_VARIABLE } from "../../../../operator/types/names.ts";
 import { REVISION_BUMP } from "../../../../operator/types/restore/restored-marker.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { DEAD_KUBELET } from "../../../support/fake-kube/execute-request.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
 import { SimulatedArchives } from "./simulated-archives.ts";
-import { APPLIED_INDEX, revisionOf, type SimulatedMembers } from "./simulated-members.ts";
+import { APPLIED_INDEX, appliedHistory, lastEntry, revisionOf, type SimulatedMembers } from "./simulated-members.ts";
+import { jobFailure, SimulatedStores } from "./simulated-stores.ts";
 import type { StoredObjects } from "./stored-objects.ts";
+
+/** The pause before a Job is retried. It is shorter than in Kubernetes, so that a course needs few rounds. */
+const BACKOFF_MS = 2000;
+const EXTERNAL_ETCD = { clusterId: "e7cd", revisionOffset: 0 };
 
 interface JobSpec {
   readonly template: {
@@ -42,8 +47,7 @@ function lastClaimName(volumes: JobSpec["template"]["spec"]["volumes"]): string 
  * Simulates backup and restore Jobs. Each Job creates a pod, which works on an in-memory store and reports its result.
  */
 export class SimulatedJobs {
-  /** Keys of the snapshots that are stored. */
-  readonly stored = new Set<string>();
+  readonly stores = new SimulatedStores();
   /** The number of snapshots uploaded so far. Tests use it to detect a backup that is taken twice. */
   snapshotsUploaded = 0;
   /** Whether fetching a snapshot into a volume fails because the snapshot is damaged. */
@@ -58,6 +62,8 @@ export class SimulatedJobs {
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
+  /** The result of each search for the latest backup, by the UID of its pod. */
+  readonly #searches = new Map<string, TerminationMessage | undefined>();
 
   constructor(objects: StoredObjects, members: SimulatedMembers, nowMs: () => number) {
     this.#objects = objects;
@@ -82,13 +88,27 @@ export class SimulatedJobs {
       }
       // A Job with a pod failure policy replaces a pod only once it has stopped.
       const isStranded = pod?.metadata.finalizers?.includes(DEAD_KUBELET) === true;
-      if (isTrue(status.conditions, "Complete") || hasFailed || isStranded || this.#isStuck(pod)) continue;
-      return this.#advance(job);
+      if (status.conditions || isStranded || this.#isStuck(pod)) continue;
+      const event = hasFailed ? this.#retry(job, pod) : this.#advance(job);
+      if (event !== undefined) return event;
     }
     return undefined;
   }
 
-  #advance(job: StoredObject): string {
+  /** Replaces a pod whose failure may be transient, until the Job's retries are used up. */
+  #retry({ metadata: { name }, spec, status }: StoredObject, pod: StoredObject): string | undefined {
+    const { message = "{}", finishedAt } = pod.status.containerStatuses?.[0].state.terminated ?? {};
+    if (!JSON.parse(message).error?.retryable || this.#nowMs() < Date.parse(finishedAt) + BACKOFF_MS) return undefined;
+    const failed = (status?.failed ?? 0) + 1;
+    const lastTransitionTime = timestamp(this.#nowMs());
+    const conditions = [{ type: "Failed", status: "True", reason: "BackoffLimitExceeded", lastTransitionTime }];
+    const hasEnded = failed > spec.backoffLimit;
+    this.#objects.setStatus("jobs", name, { failed, ...(hasEnded && { conditions }) });
+    if (!hasEnded) this.#objects.delete("pods", pod.metadata.name);
+    return `${name} ${hasEnded ? "has failed" : "is retried"}`;
+  }
+
+  #advance(job: StoredObject): string | undefined {
     const { name, uid } = job.metadata;
     const { template } = job["spec"] as JobSpec;
     const pod = this.#findPod(job);
@@ -106,11 +126,12 @@ export class SimulatedJobs {
     const { phase } = (pod["status"] ?? {}) as { readonly phase?: string };
     if (phase !== "Succeeded") {
       const [container] = template.spec.containers;
-      const result =
-        container.name === "restore" ? this.#restore(template.spec) : this.#runBackupCommand(template.spec);
+      const result = this.#run(pod, template.spec);
+      if (!result) return undefined;
       const message = JSON.stringify(result);
       const exitCode = result.ok ? 0 : 1;
-      const state = { terminated: { exitCode, reason: result.ok ? "Completed" : "Error", message } };
+      const reason = result.ok ? "Completed" : "Error";
+      const state = { terminated: { exitCode, reason, message, finishedAt: lastTransitionTime } };
       const status = {
         phase: result.ok ? "Succeeded" : "Failed",
         containerStatuses: [{ name: container.name, state }],
@@ -147,86 +168,148 @@ export class SimulatedJobs {
     return this.#objects.list("pods").find(({ metadata }) => metadata.ownerReferences?.[0]?.uid === uid);
   }
 
-  /**
-   * Restores into the mounted volume, unless the volume holds a member's data. With `--replace`, prepares the restored
-   * data next to the existing data instead. A rehearsal only reports a result, and changes no volume.
-   */
-  #restore({ volumes, containers }: JobSpec["template"]["spec"]): TerminationMessage {
-    if (containers[0].command.includes("rehearse")) {
-      if (this.rehearsalFailure !== undefined)
-        return { ok: false, error: { code: this.rehearsalFailure, message: "the cause", retryable: false } };
-      return { ok: true, command: "rehearse", revision: 900, readyAt: new Date(this.#nowMs()).toISOString() };
+  /** Returns undefined while the command is still running. */
+  #run(pod: StoredObject, spec: JobSpec["template"]["spec"]): TerminationMessage | undefined {
+    const [{ name, command }] = spec.containers;
+    const [store, key] = [flagValue(command, "store"), flagValue(command, "key")];
+    if (name === "restore") return command.includes("rehearse") ? this.#rehearse(spec) : this.#restore(spec);
+    if (name === "append") {
+      const committedRevision = Number(flagValue(command, "committed-revision"));
+      return { ...this.archives.append(store, lastClaimName(spec.volumes), committedRevision) };
     }
-    if (this.isFetchDamaged) {
-      const error = { code: "Damaged", message: "the snapshot is damaged: page 7", retryable: false };
-      return { ok: false, command: "restore-fetch", error };
-    }
-    const mounted = volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim ?? [])[0];
-    const claim = this.#objects.get("claims", mounted?.claimName ?? "");
-    const disk = this.#members.disks.get(claim.metadata.uid);
-    if (!disk) throw new Error(`${claim.metadata.name} has no volume`);
-    const { command, env } = containers[0];
-    if (command.includes("--replace")) {
-      const highestRevision = Number(env.find(({ name }) => name === HIGHEST_REVISION_VARIABLE).value);
-      const revision = Math.max(900, revisionOf(disk), highestRevision) + REVISION_BUMP;
-      Object.assign(disk, { preparedFor: flagValue(command, "cluster-uid"), preparedRevision: revision });
-      return { ok: true, command: "restore-fetch", outcome: "Restored", revision };
-    }
-    if (disk.memberId !== undefined) return { ok: true, command: "restore-fetch", outcome: "Owned" };
-    disk.isRestored = true;
-    return { ok: true, command: "restore-fetch", outcome: "Restored", revision: 900 };
-  }
-
-  #runBackupCommand({ containers, volumes }: JobSpec["template"]["spec"]): TerminationMessage {
-    const [{ name, command }] = containers;
-    const flag = (flagName: string): string => flagValue(command, flagName);
-    const key = flag("key");
-    if (name === "append")
-      return { ...this.archives.append(flag("store"), lastClaimName(volumes), Number(flag("committed-revision"))) };
-    if (name === "check") return { ok: true, command: "backup-verify", key };
-    if (name === "find") {
-      const prefix = `${flag("namespace")}/${flag("cluster")}/`;
-      const found = [...this.stored].findLast((storedKey) => storedKey.startsWith(prefix)) ?? "";
-      return { ok: true, command: "backup-find", key: found, sha256: "ab".repeat(32), revision: 900, others: [] };
-    }
+    const failure = this.stores.failure(store, name === "upload" ? "Write" : "Read");
+    if (failure) return failure;
+    if (name === "upload") return this.#upload(spec);
+    if (name === "find") return this.#search(pod, command);
     if (name === "delete") {
-      this.stored.delete(key);
+      this.stores.snapshots.delete(key);
       return { ok: true, command: "backup-delete", key };
     }
-    if (flag("data-dir") !== "" && this.volumeFailure !== undefined)
-      return { ok: false, error: { code: this.volumeFailure, message: "block 7 is bad", retryable: false } };
-    this.stored.add(key);
-    this.snapshotsUploaded++;
-    const result = this.#uploadResult(key, flag("backup"), flag("cluster-uid"), flag("endpoint").split(",")[0] ?? "");
-    const { revisionOffset = 0 } = this.#members.allRafts.find(({ clusterId }) => clusterId === result.clusterID) ?? {};
-    const raftIndex = APPLIED_INDEX + this.#unappliedEntries(volumes);
-    return { ...result, revision: result.revision + revisionOffset, raftIndex };
+    const { manifest } = this.stores.find(store, key) ?? {};
+    return manifest ? { ...manifest, command: "backup-verify" } : notFound(key);
   }
 
-  /** Returns the number of entries that only a Job that mounts a member's volume can read. */
-  #unappliedEntries(volumes: JobSpec["template"]["spec"]["volumes"]): number {
-    const uid = this.#objects.find("claims", lastClaimName(volumes))?.metadata.uid;
-    return this.#members.disks.get(uid ?? "")?.unappliedEntries ?? 0;
+  #search(pod: StoredObject, command: readonly string[]): TerminationMessage | undefined {
+    const { uid } = pod.metadata;
+    const [store, namespace, cluster] = ["store", "namespace", "cluster"].map((flag) => flagValue(command, flag));
+    const clusterUid = flagValue(command, "cluster-uid") || undefined;
+    if (this.#searches.has(uid)) return this.#searches.get(uid);
+    this.#searches.set(uid, undefined);
+    void this.stores
+      .findLatest(store, { namespace, cluster, clusterUid })
+      .then((found) => this.#searches.set(uid, found));
+    return undefined;
   }
 
-  #uploadResult(key: string, backupName: string, clusterUID: string, endpoint: string): JobResult {
-    const [, clusterName = ""] = key.split("/");
-    const timeText = new Date(this.#nowMs()).toISOString();
-    return uploadResult({
+  /** A rehearsal only reports a result, and changes no volume. */
+  #rehearse(spec: JobSpec["template"]["spec"]): TerminationMessage {
+    if (this.rehearsalFailure !== undefined)
+      return { ok: false, error: { code: this.rehearsalFailure, message: "the cause", retryable: false } };
+    const { snapshot, failure } = this.#fetch(spec);
+    const readyAt = new Date(this.#nowMs()).toISOString();
+    return failure ?? { ok: true, command: "rehearse", revision: snapshot.manifest.revision, readyAt };
+  }
+
+  #fetch({ initContainers }: JobSpec["template"]["spec"]) {
+    const [store, key] = ["store", "key"].map((flag) => flagValue(initContainers[0].command, flag));
+    const snapshot = this.stores.find(store, key);
+    return { snapshot, failure: this.stores.failure(store, "Read") ?? (snapshot ? undefined : notFound(key)) };
+  }
+
+  /**
+   * Restores into the mounted volume, unless the volume holds a member's data. With `--replace`, prepares the restored
+   * data next to the existing data instead.
+   */
+  #restore(spec: JobSpec["template"]["spec"]): TerminationMessage {
+    if (this.isFetchDamaged) return jobFailure("Damaged", "the snapshot is damaged: page 7");
+    const { snapshot, failure } = this.#fetch(spec);
+    if (failure) return failure;
+    const [{ claimName }] = spec.volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim ?? []);
+    const disk = this.#members.disks.get(this.#objects.get("claims", claimName).metadata.uid);
+    if (!disk) throw new Error(`${claimName} has no volume`);
+    const { command, env } = spec.containers[0];
+    const incarnation = flagValue(command, "cluster-uid");
+    let { revision } = snapshot.manifest;
+    if (command.includes("--replace")) {
+      if (disk.incarnation === incarnation) return { ok: true, command: "restore-fetch", outcome: "Owned" };
+      const highestRevision = Number(env.find(({ name }) => name === HIGHEST_REVISION_VARIABLE).value);
+      revision = Math.max(revision, revisionOf(disk), highestRevision) + REVISION_BUMP;
+      Object.assign(disk, { preparedFor: incarnation, isPromoted: false });
+    } else {
+      if (disk.memberId !== undefined) return { ok: true, command: "restore-fetch", outcome: "Owned" };
+      if (command.includes("--bump-revision")) revision += REVISION_BUMP;
+      disk.isRestored = true;
+    }
+    Object.assign(disk, { snapshot, preparedRevision: revision });
+    return { ok: true, command: "restore-fetch", outcome: "Restored", revision };
+  }
+
+  #upload({ containers: [{ command }], volumes }: JobSpec["template"]["spec"]): TerminationMessage {
+    const flag = (name: string): string => flagValue(command, name);
+    const [store, key] = [flag("store"), flag("key")];
+    const data = this.#readSource(command, lastClaimName(volumes));
+    if (data.error) return data;
+    const { raft, history, ...fields } = data;
+    const time = new Date(this.#nowMs()).toISOString();
+    const manifest = uploadResult({
       key,
-      clusterName,
-      clusterUID,
-      backupName,
-      clusterID:
-        (this.#objects.find("clusters", clusterName) as unknown as EtcdCluster | undefined)?.status?.clusterID ??
-        this.#members.rafts.get(clusterUID)?.clusterId ??
-        "",
+      clusterName: key.split("/")[1],
+      clusterUID: flag("cluster-uid"),
+      backupName: flag("backup"),
+      clusterID: raft.clusterId,
       memberID: "1",
-      endpoint,
+      revision: raft.revisionOffset + history.length,
       hashKV: 42,
-      startedAt: timeText,
-      completedAt: timeText,
-      verifiedAt: timeText,
+      startedAt: time,
+      completedAt: time,
+      verifiedAt: time,
+      ...(command.includes("--replaced-data") && { replacedData: true }),
+      ...fields,
     });
+    this.stores.snapshots.set(key, { store, manifest, history, raft });
+    this.snapshotsUploaded++;
+    return manifest;
   }
+
+  #readSource(command: readonly string[], claim: string) {
+    const target = flagValue(command, "from-archive");
+    if (target !== "") return this.archives.read(JSON.parse(target));
+    if (parseSnapshotKey(flagValue(command, "key"))?.clusterUid === EXTERNAL_FOLDER)
+      return { raft: EXTERNAL_ETCD, history: [], endpoint: flagValue(command, "endpoint") };
+    return flagValue(command, "data-dir") === "" ? this.#readMember(command) : this.#readVolume(claim);
+  }
+
+  /** A running member's snapshot has only the writes that it has applied. */
+  #readMember(command: readonly string[]) {
+    for (const endpoint of flagValue(command, "endpoint").split(",")) {
+      const [pod] = new URL(endpoint).hostname.split(".");
+      const process = this.#members.processes.values().find(({ podName }) => podName === pod);
+      const raft = process && this.#members.raftOf(process);
+      if (raft?.clusterId !== flagValue(command, "cluster-id") || !raft.find(process.disk.memberId)) continue;
+      if (process.disk.refusesToStart || !(command.includes("--alone") || raft.serves(process.disk.memberId))) continue;
+      const history = appliedHistory(process.disk);
+      return {
+        raft,
+        history,
+        endpoint,
+        raftTerm: lastEntry(process.disk).term,
+        raftIndex: APPLIED_INDEX + history.length,
+      };
+    }
+    return jobFailure("NoHealthyMember", "no member has provided a snapshot");
+  }
+
+  /** The snapshot of a volume has the whole log. */
+  #readVolume(claim: string) {
+    const disk = this.#members.disks.get(this.#objects.find("claims", claim)?.metadata.uid);
+    const code = this.volumeFailure ?? (disk?.isUnreadable ? "VolumeUnreadable" : undefined);
+    if (code !== undefined) return jobFailure(code, "block 7 is bad");
+    if (!disk?.raft) return jobFailure("VolumeEmpty", "the volume has no data");
+    const { term: raftTerm, index: raftIndex } = lastEntry(disk);
+    return { raft: disk.raft, history: disk.history ?? [], endpoint: `${VOLUME_SCHEME}${claim}`, raftTerm, raftIndex };
+  }
+}
+
+function notFound(key: string): TerminationMessage {
+  return jobFailure("BackupNotFound", `${key} does not exist`);
 }

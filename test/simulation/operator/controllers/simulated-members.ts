@@ -28,6 +28,14 @@ export interface Disk {
   raft?: SimulatedRaft | undefined;
   /** The writes that the volume holds. */
   history?: readonly number[];
+  /** How many of the last of them the member has logged, but not applied. */
+  unappliedWrites?: number;
+  /** The term of the last entry in the log. */
+  logTerm?: number;
+  /** Whether Jobs fail to read the volume. */
+  isUnreadable?: boolean;
+  /** The snapshot that a Job has restored to the volume. Its data takes effect with the permit. */
+  snapshot?: { readonly history: readonly number[] };
   /** Whether the member has found that it has writes that its primary lacks. */
   isDiverged?: boolean;
   /** The format of the data directory. It rises when a pod with a newer image starts. */
@@ -55,6 +63,16 @@ export interface Disk {
 /** Returns the revision of the member on this volume. */
 export const revisionOf = ({ raft, history = [] }: Disk): number => (raft?.revisionOffset ?? 0) + history.length;
 
+/** Returns the writes that the member on this volume serves. */
+export const appliedHistory = ({ history = [], unappliedWrites = 0 }: Disk): readonly number[] =>
+  history.slice(0, history.length - unappliedWrites);
+
+/** Returns the end of the log on this volume. */
+export const lastEntry = ({ history = [], unappliedEntries = 0, logTerm = 1 }: Disk) => ({
+  index: APPLIED_INDEX + history.length + unappliedEntries,
+  term: logTerm,
+});
+
 /** The running process of a pod. */
 export interface PodProcess {
   readonly podUid: string;
@@ -73,6 +91,17 @@ export interface PodProcess {
 }
 
 const NAMESPACE = "ns";
+const FIELDS_OF_REPLACED_DATA = [
+  "memberId",
+  "raft",
+  "isDiverged",
+  "isPromoted",
+  "preparedFor",
+  "unappliedWrites",
+  "unappliedEntries",
+  "logTerm",
+  "isUnreadable",
+];
 
 /**
  * Simulates everything that the operator can query from members: the pods' processes, their disks and their Raft state.
@@ -253,7 +282,7 @@ export class SimulatedMembers {
         ...(isMember && this.faults.report(process)),
         site: { ...process.site, ...raft?.siteOf(memberId) },
         dataFormat: disk.dataFormat ?? 1,
-        lastEntry: { index: APPLIED_INDEX + (disk.history?.length ?? 0) + (disk.unappliedEntries ?? 0), term: 2 },
+        lastEntry: lastEntry(disk),
         space: this.space.report(memberId),
         policy: process.policy && {
           checksum: process.policy.file && hash("sha256", process.policy.file),
@@ -298,7 +327,9 @@ export class SimulatedMembers {
       return json(409, { error: "the permit is for another incarnation of the cluster" });
     this.onPermit?.(process, permit);
     if (hasPreparedRestore(process) && permit.mode === "Restore") {
-      for (const field of ["memberId", "raft", "isDiverged", "isPromoted", "preparedFor"]) delete disk[field];
+      if (disk.isPromoted) delete disk.snapshot;
+      else disk.history = disk.snapshot.history;
+      for (const field of FIELDS_OF_REPLACED_DATA) delete disk[field];
       Object.assign(disk, { permit, incarnation: clusterUid, isRestored: true });
       return json(200, {});
     }
@@ -323,7 +354,7 @@ export class SimulatedMembers {
     if (permit.mode !== "Join") {
       if (this.rafts.has(clusterUid)) throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
       disk.memberId = this.#bootstrap(clusterUid, permit.initialCluster[0].peerUrls[0]);
-      const { history = [], preparedRevision = history.length } = disk;
+      const { history = disk.snapshot?.history ?? [], preparedRevision = history.length } = disk;
       const revisionOffset = preparedRevision - history.length;
       disk.raft = Object.assign(this.rafts.get(clusterUid), { history, revisionOffset });
       return true;
@@ -456,9 +487,9 @@ export class SimulatedMembers {
     const process = this.#processAt(hostname);
     const raft = process && this.raftOf(process);
     const id = process?.disk.memberId;
-    return raft && id !== undefined && raft.find(id)
-      ? { raft, id, revision: revisionOf(process.disk), release: process.release, quotaBytes: process.quotaBytes }
-      : undefined;
+    if (!raft || id === undefined || !raft.find(id)) return undefined;
+    const revision = revisionOf(process.disk) - (process.disk.unappliedWrites ?? 0);
+    return { raft, id, revision, release: process.release, quotaBytes: process.quotaBytes };
   }
 }
 

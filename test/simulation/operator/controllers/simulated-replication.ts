@@ -13,7 +13,8 @@ export function replicate(members: SimulatedMembers): string | undefined {
     const { disk, podName } = process;
     const raft = members.raftOf(process);
     if (!raft?.find(disk.memberId)) continue;
-    if (raft.serves(disk.memberId)) disk.history = raft.history;
+    if (raft.serves(disk.memberId))
+      Object.assign(disk, { history: raft.history, unappliedWrites: 0, logTerm: raft.term });
     if (raft.isServing || raft.isCut || disk.isDiverged || !raft.find(disk.memberId).isStandby) continue;
     const copy = members.allRafts.find((other) => other.clusterId === raft.clusterId && other.isServing);
     if (!copy || !(copy.find(disk.memberId) || copy.removed.includes(disk.memberId))) continue;

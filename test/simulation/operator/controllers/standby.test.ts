@@ -56,6 +56,7 @@ async function failOver(name) {
 
 test("a new site waits until its partner admits it and its quota suffices, and never bootstraps", async () => {
   await createFirstSite(simulation, ONE);
+  simulation.environment.jobs.stores.addForeign("old");
   const bootstrap = { restore: { storeRef: { name: "s" }, key: "old" } };
   createSite(simulation, "y", { ...ONE, bootstrap, server: { quotaBackendBytes: "100Mi" } });
   await waitForMessage("y", "Ready", "name y in spec.partner of x");

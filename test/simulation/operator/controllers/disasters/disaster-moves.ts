@@ -257,6 +257,7 @@ export class DisasterMoves {
 
   restoreInPlace(name) {
     if (this.cluster(name)?.status?.clusterID === undefined) return false;
+    this.#simulation.environment.jobs.stores.addForeign("old");
     const spec = { clusterName: name, inPlace: true, source: { snapshot: { storeRef: { name: "s" }, key: "old" } } };
     return this.#simulation.objects.create("restores", etcdRestore(spec, `r${++this.#restores}`));
   }

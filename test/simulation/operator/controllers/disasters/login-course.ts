@@ -138,6 +138,7 @@ export class LoginCourse {
   }
 
   async restoreInPlace() {
+    this.simulation.environment.jobs.stores.addForeign("old");
     const source = { snapshot: { storeRef: { name: "s" }, key: "old" } };
     this.simulation.objects.create("restores", etcdRestore({ clusterName: "y", inPlace: true, source }));
     const { clusterID } = this.#status;
