@@ -1,5 +1,4 @@
 import { InvalidArgumentError, type Command } from "commander";
-import type { ArchiveAppendFlags } from "../backup/archive/archive-append-command.ts";
 import type { ArchiveFlags } from "../backup/archive/archive-command.ts";
 import type { ArchiveVerifyFlags } from "../backup/archive/archive-verify-command.ts";
 import { durationMs } from "../types/schema/duration.ts";
@@ -47,21 +46,6 @@ export function addArchiveVerifyCommand(program: Command, terminal: Terminal): v
     .action(async (flags: ArchiveVerifyFlags) => {
       const { archiveVerify } = await import("../backup/archive/archive-verify-command.ts");
       await runJobCommand(archiveVerify, flags, terminal);
-    });
-}
-
-/** Adds `kvorum-operator archive-append`, which completes the archive before a restore replaces the members' data. */
-export function addArchiveAppendCommand(program: Command, terminal: Terminal): void {
-  const command = program
-    .command("archive-append")
-    .description("append the committed writes on a stopped member's volume to the archive");
-  addTimelineFlags(command)
-    .requiredOption("--data-dir <dir>", "volume of the stopped member")
-    .option("--committed-revision <number>", "also append the WAL's entries up to this revision", Number)
-    .option("--work-folder <dir>", "directory for the temporary copy of the member's store", WORK_FOLDER)
-    .action(async (flags: ArchiveAppendFlags) => {
-      const { archiveAppend } = await import("../backup/archive/archive-append-command.ts");
-      await runJobCommand(archiveAppend, flags, terminal);
     });
 }
 

@@ -4,7 +4,7 @@ import { FAILPOINTS } from "../config/failpoints.ts";
 import { OPERATOR_VERSION } from "../config/version.ts";
 import { ConnectionError } from "../kube/connection.ts";
 import { ListenError } from "../observability/health-server.ts";
-import { addArchiveAppendCommand, addArchiveCommand, addArchiveVerifyCommand } from "./archive.ts";
+import { addArchiveCommand, addArchiveVerifyCommand } from "./archive.ts";
 import { addBackupDeleteCommand } from "./backup-delete.ts";
 import { addBackupFindCommand } from "./backup-find.ts";
 import { addBackupUploadCommand } from "./backup-upload.ts";
@@ -32,7 +32,6 @@ const COMMANDS: readonly ((program: Command, terminal: Terminal) => void)[] = [
   addRestoreFetchCommand,
   addArchiveCommand,
   addArchiveVerifyCommand,
-  addArchiveAppendCommand,
   addRehearseCommand,
   addFailpointsCommand,
   addVersionCommand,

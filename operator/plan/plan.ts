@@ -1,108 +1,115 @@
-import { adopt, adoptObjects } from "./cluster/lifecycle/adopt.ts";
+import { adopt, adoptObjects, finishAdoption } from "./cluster/lifecycle/adopt.ts";
 import { planDisableAuth, planEnableAuth } from "./cluster/authentication.ts";
-import { bootstrap } from "./cluster/lifecycle/bootstrap.ts";
 import { blockOnClusterIdMismatch } from "./cluster/membership/cluster-identity.ts";
 import { disarmFormerAlarm } from "./cluster/membership/corrupt-alarms.ts";
 import type { Decision } from "./cluster/decision.ts";
 import { planDeletion } from "./cluster/lifecycle/deletion.ts";
-import { planHibernation } from "./cluster/lifecycle/hibernation.ts";
+import { planHibernation, stayIdle } from "./cluster/lifecycle/hibernation.ts";
 import { changeMembership } from "./cluster/membership/change-membership.ts";
 import { addFinalizer, applyObjectsFirst } from "./cluster/objects.ts";
 import type { Observation } from "./cluster/observation.ts";
 import { pause } from "./cluster/lifecycle/pause.ts";
 import { type QuorateObservation, hasQuorum } from "./cluster/quorum.ts";
-import { quorumLost } from "./cluster/membership/quorum-lost.ts";
 import { waitIfBackingOff } from "./cluster/refusal-backoff.ts";
-import { recover } from "./cluster/lifecycle/recover.ts";
-import { replaceData } from "./cluster/lifecycle/replace-data.ts";
 import { rollout } from "./cluster/lifecycle/rollout.ts";
-import { blockRestart } from "./cluster/lifecycle/template-fit.ts";
-import { podAt } from "./cluster/member-pod.ts";
 import { freeSpace } from "./cluster/space/free-space.ts";
 import { awaitExpansion } from "./cluster/storage/await-expansion.ts";
 import { correctNewClaims } from "./cluster/storage/correct-new-claims.ts";
 import { renewVolumes } from "./cluster/storage/renew-volumes.ts";
 import { adoptPods } from "./cluster/storage/replace-stateful-set.ts";
-import { steadyState } from "./cluster/steady-state.ts";
+import { steadyState, awaitMembers } from "./cluster/steady-state.ts";
 import { giveBackBeforeDeletion, noDataMessage } from "./cluster/takeover/give-back.ts";
 import { takeOver } from "./cluster/takeover/take-over.ts";
 import { dependsOnPartner } from "./cluster/partner/observed-partner.ts";
-import { followPartner, STANDBY_OVERRIDES } from "./cluster/partner/follow-partner.ts";
-import { dropStandby, leaveBeforeDeletion } from "./cluster/partner/leave-partner.ts";
+import { followPartner, STANDBY_OVERRIDES, joinPartner } from "./cluster/partner/follow-partner.ts";
+import { dropStandby, leaveBeforeDeletion, reportHeldDeletion } from "./cluster/partner/leave-partner.ts";
 import { keepOldCopy } from "./cluster/partner/old-copy.ts";
 import { unlessSecondPrimary } from "./cluster/partner/second-primary.ts";
 import { switchOver } from "./cluster/partner/switch-over.ts";
 import { markClaimsFirst } from "./cluster/storage/claim-marks.ts";
 import { unlessLastCopy } from "./cluster/storage/volume-deletion.ts";
+import { type ActiveMode, type Mode, modeOf } from "./cluster/mode.ts";
+import { beginRecovery } from "./cluster/seeding/begin-recovery.ts";
+import { beginRestore, supersedeReplacement } from "./cluster/seeding/begin-restore.ts";
+import { planSeeding } from "./cluster/seeding/plan-seeding.ts";
+import { regainQuorum, waitForQuorum } from "./cluster/membership/quorum-lost.ts";
+import { seedingOf } from "./cluster/seeding/seeding.ts";
+import { waitForPrecedingUpgrade } from "./cluster/lifecycle/upgrade-order.ts";
 
 /**
- * Chooses the next step of an EtcdCluster's reconcile. It returns exactly one step: the rules are tried in order, and
- * the first that returns a decision wins.
+ * Chooses the next step of an EtcdCluster's reconcile. It returns exactly one step: the rules of the cluster's mode are
+ * tried in order, and the first that returns a decision wins.
  *
  * The function is pure. Its only information about earlier reconciles is what the status records
  * (`observation.recorded`), so an operator that restarts after a crash reaches the same decision.
  */
 export function plan(observation: Observation): Decision {
-  const decision =
-    giveBackBeforeDeletion(observation) ??
-    leaveBeforeDeletion(observation, planLiving) ??
-    planDeleted(observation) ??
-    planLiving(observation);
+  const decision = reportHeldDeletion(observation, planMode(observation, modeOf(observation)));
   return markClaimsFirst(observation, waitIfBackingOff(observation, decision));
 }
 
-function planDeleted(observation: Observation): Decision | undefined {
-  const decision = planDeletion(observation, noDataMessage(observation));
-  return decision && unlessLastCopy(observation, decision);
+function planMode(observation: Observation, mode: Mode): Decision {
+  switch (mode.kind) {
+    case "Deleting":
+      return unlessLastCopy(
+        observation,
+        giveBackBeforeDeletion(observation) ??
+          leaveBeforeDeletion(observation) ??
+          planDeletion(observation, noDataMessage(observation)),
+      );
+    case "Paused":
+      return pause(observation);
+    case "TakingOver":
+    case "Adopting":
+    case "JoiningPartner":
+    case "Idle":
+    case "Seeding":
+    case "Member":
+      return addFinalizer(observation) ?? planGuarded(observation, mode);
+  }
 }
 
-/** Applies the rules for a cluster that is not being deleted. */
-function planLiving(observation: Observation): Decision {
-  return pause(observation) ?? addFinalizer(observation) ?? planGuarded(observation);
-}
-
-/** Applies the remaining rules. None of them may make this site a second primary, or delete the last copy of a write. */
-function planGuarded(observation: Observation): Decision {
+/** No rule of an active mode may make this site a second primary, or delete the last copy of a write. */
+function planGuarded(observation: Observation, mode: ActiveMode): Decision {
   const adoption = adoptObjects(observation);
-  const proposal = adoption ?? unlessLastCopy(observation, planPodsAndMembers(observation));
-  const decision = unlessSecondPrimary(observation, proposal);
-  return adoption ? decision : applyObjectsFirst(observation, decision);
+  if (adoption) return unlessSecondPrimary(observation, adoption);
+  const proposal = adoptPods(observation) ?? correctNewClaims(observation) ?? planActive(observation, mode);
+  return applyObjectsFirst(observation, unlessSecondPrimary(observation, unlessLastCopy(observation, proposal)));
 }
 
-/**
- * Chooses the next step for the cluster's pods and members. A takeover of a running etcd, an in-place restore or a
- * recovery from a lost quorum takes precedence over the ordinary lifecycle.
- */
-function planPodsAndMembers(observation: Observation): Decision {
-  return (
-    adoptPods(observation) ??
-    correctNewClaims(observation) ??
-    takeOver(observation) ??
-    unlessFirstPodRefused(observation, replaceData(observation, planLifecycle)) ??
-    recover(observation, planLifecycle(observation))
-  );
+function planActive(observation: Observation, mode: ActiveMode): Decision {
+  switch (mode.kind) {
+    case "TakingOver":
+      return takeOver(observation, mode.request);
+    case "Adopting":
+      return blockOnClusterIdMismatch(observation) ?? adopt(observation);
+    case "JoiningPartner":
+      // One site of a new pair creates the cluster.
+      return (
+        blockOnClusterIdMismatch(observation) ??
+        joinPartner(observation, mode.partner) ??
+        planSeeding(observation, seedingOf(observation))
+      );
+    case "Idle":
+      return stayIdle(observation);
+    case "Seeding":
+      return supersedeReplacement(observation) ?? planSeeding(observation, mode.seeding);
+    case "Member":
+      return beginRestore(observation, planMember(observation));
+  }
 }
 
-/**
- * Blocks an in-place restore from beginning while the API server would refuse the first new pod, because the restore
- * stops every pod.
- */
-function unlessFirstPodRefused(observation: Observation, decision: Decision | undefined): Decision | undefined {
-  const refusal = decision?.step.kind === "BeginReplacement" ? podAt(observation, 0)?.replacementRefusal : undefined;
-  return refusal === undefined ? decision : blockRestart(observation, refusal);
-}
-
-/** Applies the rules of the ordinary lifecycle, starting with the adoption of existing volumes or the bootstrap. */
-function planLifecycle(observation: Observation): Decision {
+function planMember(observation: Observation): Decision {
   return (
     blockOnClusterIdMismatch(observation) ??
-    adopt(observation) ??
+    finishAdoption(observation) ??
     followPartner(observation) ??
-    bootstrap(observation) ??
     planHibernation(observation) ??
     disarmFormerAlarm(
       observation,
-      hasQuorum(observation) ? freeSpace(observation, planWithQuorum(observation)) : quorumLost(observation),
+      hasQuorum(observation)
+        ? freeSpace(observation, planWithQuorum(observation))
+        : (regainQuorum(observation) ?? beginRecovery(observation) ?? waitForQuorum(observation)),
     )
   );
 }
@@ -121,22 +128,24 @@ function planWithQuorum(observation: QuorateObservation): Decision {
     rollout(observation) ??
     dropStandby(observation) ??
     planEnableAuth(observation) ??
-    planSteadyState(observation);
+    awaitSpec(observation) ??
+    steadyState(observation);
   return keepOldCopy(observation, decision);
 }
 
 /** Applies the same rules to a standby, which leaves authentication to the primary. A switchover comes last. */
 function planStandby(observation: QuorateObservation): Decision {
-  const decision =
+  return (
     changeMembership(observation, STANDBY_OVERRIDES) ??
     renewVolumes(observation) ??
     rollout(observation) ??
-    planSteadyState(observation);
-  return decision.reason === "AsWanted" ? (switchOver(observation) ?? decision) : decision;
+    awaitSpec(observation) ??
+    switchOver(observation) ??
+    steadyState(observation)
+  );
 }
 
-/** Reports the steady state. A cluster matches its spec only once its volumes have reached the desired size. */
-function planSteadyState(observation: QuorateObservation): Decision {
-  const steady = steadyState(observation);
-  return steady.reason === "AsWanted" ? (awaitExpansion(observation) ?? steady) : steady;
+/** Waits for what keeps a cluster from matching its spec, although the operator has no step to take. */
+function awaitSpec(observation: QuorateObservation): Decision | undefined {
+  return awaitMembers(observation) ?? waitForPrecedingUpgrade(observation) ?? awaitExpansion(observation);
 }

@@ -124,10 +124,6 @@ export const EVENT_REASONS = {
   RehearsalFailed: { type: "Warning", meaning: "a rehearsal did not pass" },
   BackupDeleted: { type: "Normal", meaning: "a backup was deleted because of the schedule's retention" },
   FinalBackupStarted: { type: "Normal", meaning: "the final backup of a deleted cluster started" },
-  ArchiveIncomplete: {
-    type: "Warning",
-    meaning: "a restore or a recovery continues although an archive may lack the last acknowledged writes",
-  },
   RestoreStarted: { type: "Normal", meaning: "a restore started" },
   BackupFound: { type: "Normal", meaning: "a restore has found the newest backup of a cluster" },
   RestoreCompleted: { type: "Normal", meaning: "the restored cluster is complete" },

@@ -406,9 +406,15 @@ export function comparisonBackupName(cluster: string, clusterUid: string, ordina
   return `${finalBackupName(cluster.slice(0, 37), clusterUid)}-v${String(ordinal)}`;
 }
 
-/** Returns the name of the backup that a recovery takes of one surviving member, or of one volume. */
-export function survivorBackupName(cluster: string, recoveryId: string, ordinal: number, fromVolume = false): string {
-  return `${cluster.slice(0, 35).replace(/(?<!-)-+$/, "")}-recovery-${recoveryId}-${fromVolume ? "v" : ""}${String(ordinal)}`;
+/** Returns the name of the backup that a recovery or a restore takes of one member, or of one volume. */
+export function survivorBackupName(
+  cluster: string,
+  id: string,
+  ordinal: number,
+  fromVolume = false,
+  infix: "recovery" | "replaced" = "recovery",
+): string {
+  return `${cluster.slice(0, 35).replace(/(?<!-)-+$/, "")}-${infix}-${id}-${fromVolume ? "v" : ""}${String(ordinal)}`;
 }
 
 /** The name of the Lease that the operators in one Kubernetes cluster use for leader election. */

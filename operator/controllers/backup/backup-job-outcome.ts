@@ -10,7 +10,6 @@ import {
   type SourceJobPurpose,
 } from "../../types/names.ts";
 import { parseJobResult, type JobResult } from "../../types/jobs/job-result.ts";
-import type { APPEND_CONTAINER } from "../../types/restore/archive-tail.ts";
 import type { StoredPod } from "../cluster/cluster-objects.ts";
 import { parseJobProgress } from "../../types/jobs/job-progress.ts";
 
@@ -29,16 +28,13 @@ const EXIT_USAGE = 2;
 /** The waiting reasons of a container that is starting normally. */
 const STARTING_REASONS: ReadonlySet<string> = new Set(["ContainerCreating", "PodInitializing"]);
 /** The name of the operator's own container in each kind of Job. A service mesh may inject others, in any position. */
-const WORK_CONTAINERS: Readonly<
-  Record<BackupJobPurpose | SourceJobPurpose | typeof RESTORE_COMPONENT | typeof APPEND_CONTAINER, true>
-> = {
+const WORK_CONTAINERS: Readonly<Record<BackupJobPurpose | SourceJobPurpose | typeof RESTORE_COMPONENT, true>> = {
   upload: true,
   verify: true,
   delete: true,
   find: true,
   check: true,
   restore: true,
-  append: true,
 };
 /** Matches the error with which a ResourceQuota or a LimitRange rejects a pod's requests and limits. */
 const RESOURCE_LIMIT_ERROR =

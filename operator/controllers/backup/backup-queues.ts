@@ -30,7 +30,10 @@ export function feedBackupQueues(informers: Informers, { clusters, backups, sche
     enqueueRestores(BY_BACKUP, key);
   });
   informers.backups.onIndexChange(BY_SCHEDULE, (key) => schedules.add(key));
-  informers.backups.onIndexChange(BY_CLUSTER_REF, (key) => clusters.add(key));
+  informers.backups.onIndexChange(BY_CLUSTER_REF, (key) => {
+    clusters.add(key);
+    enqueueRestores(BY_CLUSTER_REF, key);
+  });
   informers.jobs.onIndexChange(BY_BACKUP, (key) => backups.add(key));
   informers.jobs.onIndexChange(BY_CLUSTER, (key) => {
     clusters.add(key);

@@ -47,18 +47,8 @@ export function observeSchedule(dependencies: ControllerDependencies, schedule: 
         rehearsedBackupNames.includes(finished.name) ? { ...finished, isRehearsed: true } : finished,
       ),
     backups,
-    appended: findAppended(dependencies, schedule),
     obstacle: findObstacle(dependencies, schedule),
   };
-}
-
-function findAppended(
-  { informers }: ControllerDependencies,
-  { metadata: { namespace }, spec }: EtcdBackupSchedule,
-): ObservedSchedule["appended"] {
-  const tail = informers.clusters.get(keyText({ namespace, name: spec.clusterRef.name }))?.status?.archiveTail;
-  const revision = tail?.archives.find(({ store }) => store === spec.storeRef.name)?.revision;
-  return tail && revision !== undefined ? { clusterID: tail.clusterID, revision } : undefined;
 }
 
 /**

@@ -16,13 +16,13 @@ import {
   statefulSetName,
   ANNOTATIONS,
 } from "../../types/names.ts";
-import { quantityValue } from "../../types/schema/quantity.ts";
 import { isKeptClaim, isStandbyClaim } from "../../resources/storage/claim-record.ts";
 import { desiredVolumeSize } from "../../resources/storage/volume-size.ts";
 import { BY_CLUSTER, type Informers } from "../informers.ts";
 import { podFailureReason } from "../pod-failure-reason.ts";
 import { isOwnerless, ownObject } from "../own-object.ts";
 import { ordinalsForMembers, type CopyOrdinals } from "../../types/cluster/ordinal-limit.ts";
+import { quantityValue } from "../../types/schema/quantity.ts";
 
 export type StoredPod = NonNullable<(typeof podKind)["objects"]>;
 export type StoredClaim = NonNullable<(typeof claimKind)["objects"]>;
@@ -146,6 +146,8 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
   const { uid, deletionTimestamp, labels, annotations } = claim.metadata;
   const owner = labels?.[LABELS.clusterUid];
   const isOwned = owner === cluster.metadata.uid;
+  const isRestored = annotations?.[ANNOTATIONS.restoredFor] === incarnationOf(cluster);
+  const restoredRevision = isRestored ? annotations[ANNOTATIONS.restoredRevision] : undefined;
   const size = claim.spec?.resources?.requests?.["storage"];
   const capacity = claim.status?.capacity?.["storage"];
   return {
@@ -154,7 +156,8 @@ export function observedClaim(ordinal: number, claim: StoredClaim, cluster: Etcd
     terminating: deletionTimestamp !== undefined,
     isOwned,
     ...(!isOwned && owner !== undefined && { formerUid: owner }),
-    isRestored: annotations?.[ANNOTATIONS.restoredFor] === incarnationOf(cluster),
+    isRestored,
+    ...(restoredRevision !== undefined && { restoredRevision: Number(restoredRevision) }),
     ...(isStandbyClaim(claim) && { isStandby: true }),
     ...claimMarks(claim),
     ...(size !== undefined && { size }),

@@ -1,4 +1,4 @@
-import { keyText } from "../../kube/object-key.ts";
+import { keyText, keyOf } from "../../kube/object-key.ts";
 import { fetchOutcome, type RestoredVolume } from "../../plan/restore/fetch-outcome.ts";
 import { restoreSource } from "../../plan/restore/restore-source.ts";
 import type { RestoreObservation } from "../../plan/restore/restore-progress.ts";
@@ -6,13 +6,13 @@ import { readRecord } from "../../resources/storage/claim-record.ts";
 import { incarnationOf } from "../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
-import { LABELS, ordinalOfClaim, ANNOTATIONS, claimName } from "../../types/names.ts";
-import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
+import { LABELS, ordinalOfClaim, ANNOTATIONS } from "../../types/names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { imageProblem } from "../image-format.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { restoreJobOutcome } from "../cluster/observe/observe-seed-restore.ts";
 import { sourceJobOutcome } from "./source-job.ts";
+import { observeSnapshots, restoreSnapshotRequest } from "../cluster/observe/observe-snapshots.ts";
 
 /** Collects the state from which `restoreStep` chooses the next step, mostly from the informer caches. */
 export async function observeRestore(
@@ -52,9 +52,8 @@ export async function observeRestore(
     fetch: cluster
       ? fetchOutcome(await restoreJobOutcome(dependencies, cluster), restoredVolume(dependencies, cluster))
       : { kind: "NotBegun" },
-    archives: informers.schedules
-      .byIndex(BY_CLUSTER_REF, toKey(clusterName))
-      .flatMap(({ status }) => status?.archive ?? []),
+    snapshots:
+      cluster && restore.spec.inPlace ? observeSnapshots(dependencies, cluster, restoreSnapshotRequest(restore)) : [],
   };
 }
 
@@ -64,9 +63,11 @@ export async function observeRestore(
  * such restore.
  */
 function restoredVolume({ informers }: ControllerDependencies, cluster: EtcdCluster): RestoredVolume | undefined {
-  const { name, namespace } = cluster.metadata;
-  const { annotations } = informers.claims.get(keyText({ namespace, name: claimName(name, 0) }))?.metadata ?? {};
-  if (annotations?.[ANNOTATIONS.restoredFor] !== incarnationOf(cluster)) return undefined;
+  const annotations = informers.claims
+    .byIndex(BY_CLUSTER, keyOf(cluster))
+    .map(({ metadata }) => metadata.annotations)
+    .find((entries) => entries?.[ANNOTATIONS.restoredFor] === incarnationOf(cluster));
+  if (!annotations) return undefined;
   const revision = annotations[ANNOTATIONS.restoredRevision];
   return { revision: revision === undefined ? undefined : Number(revision) };
 }

@@ -65,7 +65,7 @@ export function archiveStatus(
   }
   const reported = archiver.state.archive;
   const archive = {
-    ...preservedFields(previousArchive, reported, observed),
+    ...preservedFields(previousArchive, reported),
     ...reported,
     lagSeconds: roundLag(reported.lagSeconds ?? 0),
   };
@@ -132,12 +132,9 @@ function trimToRetention(archive: ArchiveStatus, { backups }: ObservedSchedule):
 function preservedFields(
   { clusterID, revision, lastGap, previous }: ArchiveStatus,
   reported: ArchiveStatus,
-  { appended }: ObservedSchedule,
 ): ArchiveStatus {
-  if (clusterID !== undefined && clusterID !== reported.clusterID) {
-    const end = Math.max(revision ?? 0, appended?.clusterID === clusterID ? appended.revision : 0);
-    return { previous: { clusterID, ...(end > 0 && { revision: end }) } };
-  }
+  if (clusterID !== undefined && clusterID !== reported.clusterID)
+    return { previous: { clusterID, ...(revision !== undefined && revision > 0 && { revision }) } };
   return { ...(lastGap !== undefined && { lastGap }), ...(previous && { previous }) };
 }
 

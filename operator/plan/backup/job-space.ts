@@ -3,10 +3,10 @@ import { databaseBytes, type SnapshotSizes } from "../../types/backup/snapshot-s
 import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { JobSpace } from "../../types/jobs/job-space.ts";
-import { quantityValue } from "../../types/schema/quantity.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import { sizeText } from "../cluster/space/member-space.ts";
 import type { JobProblem } from "./job-outcome.ts";
+import { quantityValue } from "../../types/schema/quantity.ts";
 
 const GIBIBYTE = 2 ** 30;
 /** Covers the file system's overhead, and the growth of a database since its size was recorded. */
@@ -65,11 +65,6 @@ export function fetchSpace(
   // A backup may be older than the store's encryption, so the minimum does not count a decrypted copy.
   const decodedBytes = uncompressedBytes ?? (store.spec.encryption ? sizeBytes : 0);
   return jobSpace(store, sizeBytes + (uncompressedBytes ?? 0), sizeBytes + decodedBytes, limits);
-}
-
-/** Returns the space of a Job that appends to an archive from a member's volume. It copies that member's store. */
-export function appendSpace(store: EtcdBackupStore, cluster: SizedCluster): JobSpace {
-  return jobSpace(store, 0, 2 * largestDatabaseBytes(cluster), [store.spec.jobs?.resources]);
 }
 
 /** Returns the space of a rehearsal, which holds the snapshot twice, and `expectedBytes` with the restored data. */

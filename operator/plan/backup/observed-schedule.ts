@@ -30,8 +30,6 @@ export interface ObservedSchedule {
   readonly active: readonly string[];
   readonly finishedBackups: readonly FinishedBackup[];
   readonly backups: readonly EtcdBackup[];
-  /** How far the last in-place restore or recovery has extended the archive from the stopped members' volumes. */
-  readonly appended?: { readonly clusterID: string; readonly revision: number } | undefined;
   /** The reason why no backup can start, regardless of the time. */
   readonly obstacle: { readonly reason: string; readonly message: string } | undefined;
 }

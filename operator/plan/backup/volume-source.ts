@@ -25,7 +25,7 @@ export function volumeSource(
   { member, claim, hasPod, mayBeRetained }: MemberVolume,
 ): BackupSource {
   const { clusterID, restoring } = cluster?.status ?? {};
-  const clusterId = clusterID ?? restoring?.formerClusterID ?? (mayBeRetained ? "" : undefined);
+  const clusterId = clusterID ?? restoring?.formerClusterID ?? (mayBeRetained || restoring ? "" : undefined);
   if (!cluster || clusterId === undefined || claim === undefined)
     return {
       kind: "Unavailable",

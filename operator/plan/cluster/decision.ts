@@ -17,6 +17,8 @@ export interface Decision {
   readonly operation?: Operation;
   /** The new value of `status.takeOver.phase`. */
   readonly takeOverPhase?: TakeOverStatus["phase"];
+  /** Whether the message advises a person to start a cluster in this site, by an adoption or a restore. */
+  readonly advisesStart?: true;
   readonly reason: ClusterReason;
   /** Tells users what the operator is doing or waiting for, and since when. It changes only when the state does. */
   readonly message: string;

@@ -36,6 +36,16 @@ export function wait(reason: ClusterReason, message: string, retryMs: number, in
   return { step: { kind: "Wait", retryMs }, reason, message, ...(inFlight && { operation: inFlight }) };
 }
 
+/** Builds a decision to wait until a person gives a cluster without an ID its data. */
+export function adviseStart(reason: ClusterReason, message: string, inFlight: Operation | undefined): Decision {
+  return { ...wait(reason, message, RETRY_MS.manualFix, inFlight), advisesStart: true };
+}
+
+/** Checks whether a decision has no step to execute. */
+export function isPassive({ step }: Decision): boolean {
+  return step.kind === "None" || step.kind === "Wait";
+}
+
 /**
  * Returns the operation in progress if it has this type and target, and a new operation otherwise. To add details, such
  * as the joining member, the caller spreads the result.

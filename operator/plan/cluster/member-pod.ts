@@ -14,9 +14,9 @@ export function podAt({ pods }: Observation, ordinal: number | undefined): Pod |
   return pods.find((pod) => pod.ordinal === ordinal);
 }
 
-/** Returns the ordinal of the member that bootstraps the cluster. Only a failover in place chooses another than 0. */
-export function seedOrdinal({ inPlaceRestore }: Observation): number {
-  return inPlaceRestore?.inProgress?.promotion?.ordinal ?? 0;
+/** Returns the ordinal of the member that bootstraps the cluster. Only a replacement may choose another than 0. */
+export function seedOrdinal({ replacement }: Observation): number {
+  return replacement?.ordinal ?? 0;
 }
 
 /** Returns the ordinals for which the StatefulSet should have a pod but has none. */

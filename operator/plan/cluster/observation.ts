@@ -12,12 +12,11 @@ import type { ObjectKind } from "./object-kind.ts";
 import type { ObservedNode, Topology } from "./observed-node.ts";
 import type { ObservedPolicy } from "./observed-policy.ts";
 import type { Operation } from "./operation.ts";
-import type { ObservedTail } from "../restore/observed-tail.ts";
 import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
 import type { SourceMember, TakeOver } from "./takeover/observed-takeover.ts";
 import type { Partner } from "./partner/observed-partner.ts";
-import type { Promotion } from "./promotion.ts";
+import type { Recovery, Replacement, RestoreRequest } from "./seeding/replacement.ts";
 
 /**
  * The observed state of one EtcdCluster, and the only input of `plan`.
@@ -46,8 +45,8 @@ export interface Observation {
   readonly upgrade?: Upgrade;
   /** Set while a cluster that bootstraps from a backup has no cluster ID. */
   readonly seedRestore?: SeedRestore;
-  /** Set while an in-place restore is requested or in progress. */
-  readonly inPlaceRestore?: InPlaceRestore;
+  readonly restoreRequest?: RestoreRequest;
+  readonly replacement?: Replacement;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
   /** Set during a takeover, in which this cluster's members join a running etcd to replace its members. */
@@ -57,61 +56,6 @@ export interface Observation {
   readonly topology?: Topology;
 }
 
-/** A request to rebuild the cluster from one member. */
-export interface Recovery {
-  /** The name of that member's pod. */
-  readonly member: string;
-  /** Whether the request refers to the current outage. */
-  readonly isCurrent: boolean;
-  /** Whether the request names no backup store, so that a standby promotes that member on its volume. */
-  readonly isInPlace?: boolean;
-  /** Why the members' image could not open the result, with the remedy. */
-  readonly imageProblem?: string;
-  readonly backups: readonly SurvivorBackup[];
-  /** Set once the recovery has begun: the volumes that may hold more than the backups of the running members. */
-  readonly volumes?: readonly { readonly ordinal: number; readonly backup: SurvivorBackup | undefined }[];
-}
-
-/** The EtcdBackup that a recovery requested for one member. */
-export interface SurvivorBackup {
-  readonly ordinal: number;
-  readonly name: string;
-  /** Unreadable: the backup failed because the member's volume cannot be read. */
-  readonly state: "Pending" | "Verified" | "Failed" | "Unreadable";
-  /** 0 until the snapshot is stored. */
-  readonly revision: number;
-  /** The index of the last entry in the snapshot, or 0 until it is stored. */
-  readonly raftIndex: number;
-  /** Whether the status names this backup as the one to restore. */
-  readonly isSource?: boolean;
-  readonly message: string;
-}
-
-/** An in-place restore, which replaces the data of this cluster and keeps its name. */
-export interface InPlaceRestore {
-  /** Whether an EtcdRestore is waiting for the cluster to begin the restore. */
-  readonly isRequested: boolean;
-  /**
-   * Whether the restore uses the snapshot of a member that had no quorum. Such a restore must not begin if the quorum
-   * returns.
-   */
-  readonly isFromSurvivor?: boolean;
-  /** Set while the restore is in progress. */
-  readonly inProgress?: {
-    /** A failover is the recovery of a site that has depended on its partner. */
-    readonly kind: "Restore" | "Recovery" | "Failover";
-    /** Whether the restore was abandoned: its EtcdRestore failed or was deleted, or its recovery no longer applies. */
-    readonly isAbandoned: boolean;
-    /**
-     * Whether the cluster can return to its former data. This is true unless an earlier restore has replaced that data.
-     */
-    readonly canRollBack: boolean;
-    readonly formerClusterId?: HexId;
-    /** Set for a failover in place, which needs no snapshot. */
-    readonly promotion?: Promotion;
-  };
-}
-
 /** The progress of restoring a backup into the volume of the seed, which is the first member of a new cluster. */
 export interface SeedRestore {
   /** The EtcdBackupStore that holds the backup. */
@@ -119,10 +63,7 @@ export interface SeedRestore {
   readonly hasStore: boolean;
   /** Why the Job could not hold the snapshot, or the members could not open its result, with the remedy. */
   readonly problem?: string;
-  /** The Job that restores the backup or, while `tail` is set, the Job that appends to an archive. */
   readonly job: JobOutcome;
-  /** Set during an in-place restore or a recovery, unless the restore Job exists. */
-  readonly tail?: ObservedTail;
 }
 
 /** The EtcdCluster's desired state, and the other information about it that planning needs. */
@@ -158,8 +99,6 @@ export interface Cluster {
   readonly renewsVolumes?: boolean;
   /** The quota that the requested volume size allows. Set only while a volume has to be replaced. */
   readonly newQuotaBytes?: number;
-  /** Whether the first member starts on a volume that was restored from a backup. */
-  readonly restore: boolean;
   /** The UID of the deleted EtcdCluster whose volumes this one adopts. */
   readonly adopt?: string;
   /** `spec.ignoreSuccessor`. */
@@ -429,6 +368,8 @@ export interface Claim {
   readonly formerUid?: string;
   /** Whether the claim records that a backup was restored into its volume for this EtcdCluster. */
   readonly isRestored?: boolean;
+  /** The revision of that restored data. */
+  readonly restoredRevision?: number;
   /** Whether the claim records that its member belongs to a standby. */
   readonly isStandby?: boolean;
   /** Whether the claim records that it may hold the last copy of a write. */

@@ -4,19 +4,20 @@ import { unhealthyPodMessage, isHealthy, isOutOfReach, podAt } from "./member-po
 import { hasJustResumed } from "./planned-stop.ts";
 import { type QuorateObservation, voters } from "./quorum.ts";
 import { neededReplicas } from "./membership/replicas.ts";
-import { waitForPrecedingUpgrade } from "./lifecycle/upgrade-order.ts";
 import { stalledForMs } from "./member-progress.ts";
 import { keptCopies, oldCopy } from "./storage/kept-copies.ts";
+import type { Observation } from "./observation.ts";
 
 /** How long the kubelet may take to mark a serving member's pod ready. After that, the pod counts as unhealthy. */
 const READY_LIMIT_MS = 60_000;
 
-/**
- * Returns the decision for a cluster in which no other planning rule has a step to take. It waits for unhealthy
- * members, for pods that are starting or stopping, or for other clusters to finish an operator upgrade first. Otherwise
- * it reports that the cluster is in its desired state.
- */
-export function steadyState(observation: QuorateObservation): Decision {
+/** Reports that the cluster is in its desired state. */
+export function steadyState({ cluster }: Observation): Decision {
+  return { step: { kind: "None" }, reason: "AsWanted", message: `${String(cluster.desired)} members, all healthy` };
+}
+
+/** Waits for unhealthy members, and for pods that are starting or stopping. */
+export function awaitMembers(observation: QuorateObservation): Decision | undefined {
   const { pods, cluster, recorded } = observation;
   const [unhealthy, notReady] = voterProblems(observation);
   if (unhealthy.length > 0 && hasJustResumed(observation))
@@ -35,8 +36,7 @@ export function steadyState(observation: QuorateObservation): Decision {
     const cause = `the kept volumes leave room for only ${String(voters(observation).length)} members`;
     return wait("MembershipBlocked", `${cause}: release one, as the condition VolumesKept says`, RETRY_MS.manualFix);
   }
-  const message = `${String(cluster.desired)} members, all healthy`;
-  return waitForPrecedingUpgrade(observation) ?? { step: { kind: "None" }, reason: "AsWanted", message };
+  return undefined;
 }
 
 /** Returns messages about the unhealthy voters, and about the healthy ones whose pods are not marked ready yet. */

@@ -1,8 +1,7 @@
-import type { AppendTask, TailArchive } from "../../types/restore/archive-tail.ts";
 import type { TakeOverTls } from "../../types/cluster-spec/takeover-schema.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { ObjectKind } from "./object-kind.ts";
-import type { Promotion } from "./promotion.ts";
+import type { Promotion } from "./seeding/replacement.ts";
 
 /**
  * One action of the EtcdCluster controller. `plan` chooses it, and `executeStep` performs it. Its `kind` is public: it
@@ -26,13 +25,12 @@ export type Step =
   | BeginReplacement
   | AbandonReplacement
   | EndReplacement
-  | UseSurvivorVolume
+  | ChooseSource
   | PromoteVolume
   | CreateSeedClaim
   | CreateRestoreJob
   | MarkFilled
   | DeleteRestoreJob
-  | RecordArchiveTail
   | GrantAdopt
   | TakeObjects
   | TakeClaim
@@ -98,15 +96,12 @@ export interface DeleteStatefulSet {
   readonly kind: "DeleteStatefulSet";
 }
 
-/**
- * Create the EtcdBackup of one member for a recovery from a lost quorum. The backup's name is fixed, so repeating the
- * step does not create a second backup.
- */
+/** Create the EtcdBackup of a member whose data is to be replaced. Its name is fixed, so the step can be repeated. */
 export interface BackUpSurvivor {
   readonly kind: "BackUpSurvivor";
   readonly ordinal: number;
-  /** The member has stopped, and the backup reads its volume. */
-  readonly fromVolume?: true;
+  /** What the backup is for: the replacement in progress, or one of the two requests that begin one. */
+  readonly purpose: "Replacement" | "RestoreRequest" | "Recovery";
 }
 
 /**
@@ -118,8 +113,8 @@ export interface BeginReplacement {
   readonly kind: "BeginReplacement";
   /** In a recovery: the ordinal whose backup is restored. */
   readonly survivor?: number;
-  /** In a recovery: the ordinals whose volumes are backed up when all pods have stopped. */
-  readonly volumes?: readonly number[];
+  /** The ordinals whose volumes need a snapshot before their data is replaced. */
+  readonly volumes: readonly number[];
   /** In a failover in place: what becomes of each volume. */
   readonly promotion?: Promotion;
 }
@@ -133,10 +128,11 @@ export interface PromoteVolume {
   readonly clusterId: HexId;
 }
 
-/** Record in the status that a recovery restores the backup of the survivor's volume, and not that of its member. */
-export interface UseSurvivorVolume {
-  readonly kind: "UseSurvivorVolume";
+/** Record in the status which volume receives the snapshot. A recovery also records which EtcdBackup that is. */
+export interface ChooseSource {
+  readonly kind: "ChooseSource";
   readonly ordinal: number;
+  readonly backup?: string;
 }
 
 /**
@@ -149,26 +145,20 @@ export interface AbandonReplacement {
 /** Record in the status that the in-place restore has finished. After a failover in place, request a backup first. */
 export interface EndReplacement {
   readonly kind: "EndReplacement";
+  /** The snapshot with the most advanced replaced data. */
+  readonly replaced?: { readonly backup: string; readonly revision: number };
 }
 
-/** Create the claim of ordinal 0 as the StatefulSet would. An existing claim is left unchanged. */
+/** Create the seed's claim as the StatefulSet would. An existing claim is left unchanged. */
 export interface CreateSeedClaim {
   readonly kind: "CreateSeedClaim";
 }
 
 /**
- * Create the Job that restores a backup into the volume of ordinal 0. It skips a volume that it has already restored.
+ * Create the Job that restores a backup into the seed's volume. It skips a volume that it has already restored.
  */
 export interface CreateRestoreJob {
   readonly kind: "CreateRestoreJob";
-  /** Create the Job that appends from a stopped member's volume to an archive instead. It precedes the restore Job. */
-  readonly append?: AppendTask;
-}
-
-/** Record in the status how far an archive has the stopped members' writes. */
-export interface RecordArchiveTail {
-  readonly kind: "RecordArchiveTail";
-  readonly archive: TailArchive;
 }
 
 /** Record on the claim that its volume is restored, and to which revision if that is known. */
@@ -178,7 +168,7 @@ export interface MarkFilled {
   readonly revision?: number;
 }
 
-/** Delete the restore Job, or the Job that appends to an archive. Its pods are deleted first. */
+/** Delete the restore Job. Its pods are deleted first. */
 export interface DeleteRestoreJob {
   readonly kind: "DeleteRestoreJob";
 }
@@ -224,10 +214,10 @@ export interface GrantSeed {
   readonly pod: string;
   readonly podUid: string;
   readonly mode: "New" | "Restore";
-  /** The revision at which a promoted member starts. It is recorded with the seed. */
+  /** The revision at which a promoted or restored member starts. It is recorded with the seed. */
   readonly revision?: number;
-  /** How many of the revisions that the operator had seen that member lacks. */
-  readonly lackedRevisions?: number;
+  /** The last revision that a promoted member had in its former cluster. */
+  readonly formerRevision?: number;
 }
 
 /** Remove `status.seed`, whose pod is gone and has left no cluster on its volume. */
@@ -240,7 +230,7 @@ export interface RecordSeedStarted {
   readonly kind: "LatchSeedStarted";
 }
 
-/** Write `status.clusterID` (and `status.seed.started`, if there is a seed). */
+/** Write `status.clusterID` together with the cluster's descent, and `status.seed.started` if there is a seed. */
 export interface RecordClusterId {
   readonly kind: "LatchCluster";
   readonly clusterId: HexId;
@@ -397,7 +387,7 @@ export interface FinalBackup {
   readonly purpose: "Final" | "Compare";
 }
 
-/** Delete an EtcdBackup that only served to compare the volumes. */
+/** Delete an EtcdBackup with its snapshot, because another one has its data. */
 export interface DeleteBackup {
   readonly kind: "DeleteBackup";
   readonly name: string;

@@ -6,6 +6,8 @@ import { truncateMessage } from "../backup/status-message.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";
 import { nodeWaitFailure } from "./blocked-restore.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
+import { restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
+import { snapshotFailure } from "./replaced-data.ts";
 
 /**
  * How long to wait while the restore Job has a problem, such as a missing store, node or image. A running attempt is
@@ -24,7 +26,7 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
     ...(revision !== undefined && { restoredRevision: revision }),
   };
   if (status?.clusterID === undefined) {
-    const failure = nodeWaitFailure(observation, cluster);
+    const failure = snapshotFailure(observation, cluster) ?? nodeWaitFailure(observation, cluster);
     return failure ? fail(cluster, failure) : followBootstrap(observation, cluster, progress);
   }
   if (isComplete(cluster)) return { kind: "Complete", ...progress };
@@ -62,7 +64,7 @@ function followBootstrap(
   progress: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
 ): RestoreStep {
   const { name } = cluster.metadata;
-  const [seed, job] = [podName(name, 0), restoreJobName(name)];
+  const [seed, job] = [podName(name, restoredOrdinal(cluster)), restoreJobName(name)];
   const degraded = findCondition(cluster.status?.conditions, "Degraded");
   if (degraded?.status === "True" && degraded.reason === "ForeignVolume")
     return fail(cluster, { reason: "VolumeOccupied", message: degraded.message });

@@ -7,11 +7,12 @@ import { strandedOn } from "../backup/job-outcome.ts";
 import { sizeText } from "../cluster/space/member-space.ts";
 import { nodeWaitFailure } from "./blocked-restore.ts";
 import { followRestore } from "./follow-restore.ts";
-import { previousDataCondition, previousDataText } from "./previous-data.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
 import { databaseBytes, type SnapshotSizes } from "../../types/backup/snapshot-sizes.ts";
 import { checkImage, checkJobFits } from "./restore-fit.ts";
+import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
+import { pendingSnapshotText, replacedDataResult, snapshotFailure } from "./replaced-data.ts";
 
 /**
  * Chooses the next step for an EtcdRestore into an existing EtcdCluster. A Job first reads the whole snapshot, so that
@@ -33,8 +34,8 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   if (hasBegun) return completeOnceRecorded(observation, followRestore(observation, cluster));
   if (!status?.snapshot) return sourceStep(observation);
   const { snapshot } = status;
-  if (snapshot.member !== undefined && isTrue(cluster.status?.conditions, "QuorumHealthy")) {
-    const message = `${snapshot.key} was taken from ${snapshot.member} alone, and EtcdCluster ${name} has a quorum, so nothing was changed. To restore this snapshot anyway, create an EtcdRestore with source.snapshot`;
+  if (isFromSurvivor(restore, cluster) && isTrue(cluster.status?.conditions, "QuorumHealthy")) {
+    const message = `${snapshot.key} was taken from ${snapshot.member ?? ""} alone, and EtcdCluster ${name} has a quorum, so nothing was changed. To restore this snapshot anyway, create an EtcdRestore with source.snapshot`;
     return { kind: "Fail", reason: "QuorumReturned", message };
   }
   const refusal = checkImage(observation);
@@ -43,9 +44,18 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
     const verificationStep = verifySnapshot(observation, snapshot);
     if (verificationStep) return verificationStep;
   }
-  const failure = nodeWaitFailure(observation, cluster);
+  const failure = snapshotFailure(observation, cluster) ?? nodeWaitFailure(observation, cluster);
   if (failure) return { kind: "Fail", reason: failure.reason, message: `${failure.message}. Nothing was changed` };
   const obstacle = restoreObstacle(cluster);
+  const saving = obstacle === undefined ? pendingSnapshotText(observation, cluster) : undefined;
+  if (saving !== undefined)
+    return {
+      kind: "Wait",
+      phase: "Validating",
+      reason: "SavingData",
+      message: saving,
+      clusterUid: cluster.metadata.uid,
+    };
   const message = `waiting for EtcdCluster ${name} to stop and restart from ${snapshot.key}`;
   return {
     kind: "Wait",
@@ -57,16 +67,22 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
 }
 
 /**
+ * Checks whether a restore returns to the snapshot of one member of the current cluster. The other members may have later
+ * writes. The snapshot of a cluster that has been replaced is all that is left of it.
+ */
+export function isFromSurvivor({ status }: EtcdRestore, cluster: EtcdCluster): boolean {
+  const { member, clusterID = cluster.status?.clusterID } = status?.snapshot ?? {};
+  return member !== undefined && clusterID === cluster.status?.clusterID;
+}
+
+/**
  * Delays completion until the restore is recorded on the claims. Without that record, a re-created EtcdRestore would
  * run again.
  */
 function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep): RestoreStep {
   if (step.kind !== "Complete") return step;
-  if (observation.completedRestores.includes(observation.restore.metadata.name)) {
-    const note = previousDataText(observation, step.restoredRevision);
-    const archived = previousDataCondition(observation);
-    return { ...step, ...(note !== undefined && { note }), ...(archived && { archived }) };
-  }
+  if (observation.completedRestores.includes(observation.restore.metadata.name))
+    return { ...step, ...replacedDataResult(observation) };
   const message = "waiting until the cluster has recorded this restore on its PVCs";
   return { ...step, kind: "Wait", phase: "Joining", reason: "Joining", message };
 }

@@ -1,12 +1,11 @@
-import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import type { ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdRestore, EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import type { FetchOutcome } from "./fetch-outcome.ts";
 import type { JobOutcome, JobProblem } from "../backup/job-outcome.ts";
 import type { ResolvedSource, RestoreSnapshot } from "./restore-source.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { JobProgress } from "../../types/jobs/job-progress.ts";
+import type { MemberSnapshot } from "../cluster/seeding/replacement.ts";
 
 /** The observed state of an EtcdRestore, and the only input of `restoreStep`. */
 export interface RestoreObservation {
@@ -27,8 +26,8 @@ export interface RestoreObservation {
   readonly verifyJob: JobOutcome;
   /** The progress of restoring the snapshot into the first member's volume. */
   readonly fetch: FetchOutcome;
-  /** The `status.archive` of each of the cluster's EtcdBackupSchedules. */
-  readonly archives: readonly ArchiveStatus[];
+  /** The backups of the data that a restore in place replaces. */
+  readonly snapshots: readonly MemberSnapshot[];
 }
 
 type Phase = NonNullable<EtcdRestoreStatus["phase"]>;
@@ -66,7 +65,7 @@ export type RestoreStep =
       readonly clusterUid: string;
       readonly restoredRevision?: number;
       readonly note?: string;
-      readonly archived?: ConditionUpdate<"PreviousDataArchived">;
+      readonly replacedData?: EtcdRestoreStatus["replacedData"];
     }
   /** Do nothing, because a restore with this name has already completed on this data. */
   | { readonly kind: "Skip" }

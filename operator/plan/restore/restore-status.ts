@@ -58,7 +58,12 @@ function retryingCondition({ status }: EtcdRestore, current: JobProblem): readon
 /** Builds the status of a restore that has completed. */
 export function completedStatus(
   restore: EtcdRestore,
-  { clusterUid, restoredRevision, note, archived }: Omit<Extract<RestoreStep, { readonly kind: "Complete" }>, "kind">,
+  {
+    clusterUid,
+    restoredRevision,
+    note,
+    replacedData,
+  }: Omit<Extract<RestoreStep, { readonly kind: "Complete" }>, "kind">,
   nowMs: number,
 ): EtcdRestoreStatus {
   const revision = restoredRevision === undefined ? "" : ` with revision ${String(restoredRevision)}`;
@@ -69,13 +74,13 @@ export function completedStatus(
       phase: "Completed",
       message,
       completedAt: timestamp(nowMs),
+      ...(replacedData && { replacedData }),
       clusterUID: clusterUid,
       ...(restoredRevision !== undefined && { restoredRevision }),
     },
     [
       { type: "Complete", status: "True", reason: "RestoreCompleted", message },
       { type: "Failed", status: "False", reason: "NotFailed", message },
-      ...(archived ? [archived] : []),
     ],
     nowMs,
   );
@@ -121,7 +126,7 @@ export function failedRestoreStatus(
 function withConditions(
   { metadata: { generation = 0 }, status }: EtcdRestore,
   fields: EtcdRestoreStatus,
-  updates: readonly ConditionUpdate<RestoreConditionType | "Retrying" | "PreviousDataArchived">[],
+  updates: readonly ConditionUpdate<RestoreConditionType | "Retrying">[],
   nowMs: number,
 ): EtcdRestoreStatus {
   const conditions = updates.reduce<readonly Condition[]>(

@@ -14,7 +14,7 @@ import {
   comparisonBackupName,
 } from "../../types/names.ts";
 import type { Labels } from "../kubernetes-objects.ts";
-import { recoveryId } from "./recovery-id.ts";
+import { templateHash } from "../workload/template-hash.ts";
 
 /** An EtcdBackup that the operator creates. */
 export interface RequestedBackup {
@@ -88,26 +88,38 @@ export function finalBackup(
   };
 }
 
+/** The recovery or the restore in place that backups of replaced data belong to. It has the shape of `status.restoring`. */
+export interface SnapshotRequest {
+  readonly restoreUID: string;
+  readonly recoveryID?: string;
+  readonly storeRef?: EtcdBackupSpec["storeRef"];
+  readonly replacedStoreRef?: EtcdBackupSpec["storeRef"];
+}
+
 /**
- * Builds the backup that a recovery from quorum loss takes of one surviving member or of its volume. Returns undefined
- * unless a recovery is requested for the current outage. The backup remains until a user deletes it.
+ * Builds the backup of one member, or of its volume, whose data a request replaces. Returns undefined if the request has
+ * no store. The snapshot remains until a user deletes it.
  */
-export function survivorBackup(cluster: EtcdCluster, ordinal: number, fromVolume = false): RequestedBackup | undefined {
-  const { name, namespace, uid } = cluster.metadata;
-  const { recovery } = cluster.spec;
-  const id = recoveryId(cluster);
-  if (!recovery?.storeRef || id === undefined) return undefined;
-  const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid };
+export function survivorBackup(
+  { metadata: { name, namespace, uid } }: EtcdCluster,
+  { restoreUID, recoveryID, storeRef: sourceStoreRef, replacedStoreRef: storeRef = sourceStoreRef }: SnapshotRequest,
+  ordinal: number,
+  fromVolume: boolean,
+): RequestedBackup | undefined {
+  if (!storeRef) return undefined;
+  const id = recoveryID ?? templateHash([restoreUID]).slice(0, 8);
+  const backupName = survivorBackupName(
+    name,
+    id,
+    ordinal,
+    fromVolume,
+    recoveryID === undefined ? "replaced" : "recovery",
+  );
+  const labels = { [LABELS.cluster]: name, [LABELS.clusterUid]: uid, [LABELS.replacedData]: "true" };
   const member = podName(name, ordinal);
   return {
-    ...backupWithoutSpec(survivorBackupName(name, id, ordinal, fromVolume), namespace, { labels }),
-    spec: {
-      clusterRef: { name },
-      member,
-      ...(fromVolume && { fromVolume }),
-      storeRef: recovery.storeRef,
-      deletionPolicy: "Retain",
-    },
+    ...backupWithoutSpec(backupName, namespace, { labels }),
+    spec: { clusterRef: { name }, member, ...(fromVolume && { fromVolume }), storeRef, deletionPolicy: "Retain" },
   };
 }
 

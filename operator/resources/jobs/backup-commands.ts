@@ -4,6 +4,7 @@ import { incarnationOf } from "../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { peerHostSuffix, podName, type BackupJobPurpose } from "../../types/names.ts";
 import type { StoreAccess } from "./store-access.ts";
+import { restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
 
 /** The executable in the image that runs the operator's subcommands in pods. */
 export const OPERATOR_BINARY = "/kvorum/dist/bin/kvorum-operator";
@@ -96,7 +97,7 @@ export function restoreCommand(
   { key }: StoredSnapshot,
 ): readonly string[] {
   const { metadata, spec, status } = cluster;
-  const seed = podName(metadata.name, 0);
+  const seed = podName(metadata.name, restoredOrdinal(cluster));
   return [
     OPERATOR_BINARY,
     "restore-fetch",

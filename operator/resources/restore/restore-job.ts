@@ -28,6 +28,7 @@ import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod, volumeStoreSecurity } from "../jobs/store-job-pod.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 import { seedVolumeAffinity } from "../pod/placement.ts";
+import { restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
 
 /** A snapshot to restore, and the store that holds it. */
 export interface RestoreSource extends StoredSnapshot {
@@ -110,7 +111,7 @@ export function restorePod(
       volumeMounts: [dataMount, { name: "tmp", mountPath: "/tmp" }, { ...fetchedMount, readOnly: true }],
     })),
     volumes: [
-      { name: DATA_VOLUME, persistentVolumeClaim: { claimName: claimName(metadata.name, 0) } },
+      { name: DATA_VOLUME, persistentVolumeClaim: { claimName: claimName(metadata.name, restoredOrdinal(cluster)) } },
       ...pod.volumes,
       { name: fetchedMount.name, emptyDir: {} },
     ],

@@ -1,6 +1,5 @@
 import { CONDITIONS } from "../condition.ts";
 import { MAINTENANCE_STATUS } from "../cluster-spec/maintenance-schema.ts";
-import { ARCHIVE_TAIL } from "../restore/archive-tail.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int32, int64, flag, text, time } from "../schema/status-fields.ts";
@@ -214,7 +213,6 @@ export const ETCD_CLUSTER_STATUS = {
         ...REPLACED_DATA_FIELDS,
       },
     },
-    archiveTail: ARCHIVE_TAIL,
     oldCopyUID: text(
       "After a failover in place, the UID of the PVC that keeps the standby's data until a second member has it.",
     ),
@@ -349,3 +347,6 @@ export type MemberDamage = FromSchema<typeof DAMAGE>;
 
 /** One entry of `status.members`. */
 export type MemberStatus = FromSchema<typeof MEMBER>;
+
+/** The replacement of the data that is in progress, as recorded in `status.restoring`. */
+export type Restoring = FromSchema<typeof RESTORING>;

@@ -20,18 +20,7 @@ export type JobResult =
   | ({ readonly ok: true; readonly command: "restore-fetch" } & RestoreResult)
   | ({ readonly ok: true; readonly command: "rehearse" } & RehearsalPassed)
   | { readonly ok: true; readonly command: "archive-verify"; readonly revision: number }
-  | ({ readonly ok: true; readonly command: "archive-append" } & AppendResult)
   | FailedResult;
-
-/** The result of appending a stopped member's revisions to an archive. */
-export interface AppendResult {
-  /** The last revision that the archive can restore now, or 0 if it has no backup to start from. */
-  readonly revision: number;
-  /** Why the archive cannot be continued. */
-  readonly obstacle?: "Compacted" | "NoBackup";
-  /** Absent if the member's WAL cannot be read to its end. */
-  readonly log?: LogEnd;
-}
 
 /** The term of the last entry in a member's log, and the revision that applying the whole log leads to. */
 export interface LogEnd {

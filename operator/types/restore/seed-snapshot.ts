@@ -25,3 +25,8 @@ export function seedSnapshot(cluster: EtcdCluster): SeedSnapshot | undefined {
   // newer.
   return spec.bootstrap?.adopt === undefined ? spec.bootstrap?.restore : undefined;
 }
+
+/** Returns the ordinal of the volume that receives the snapshot. */
+export function restoredOrdinal({ status }: Pick<EtcdCluster, "status">): number {
+  return status?.restoring?.ordinal ?? 0;
+}

@@ -1,4 +1,3 @@
-import type { InPlaceRestoreStep } from "../../../operator/controllers/cluster/steps/restore-in-place.ts";
 import { diskIncarnation } from "./raft-model.ts";
 import { RECOVERED_INCARNATION, requestVolumeBackups } from "./recovery-model.ts";
 import { mustHold } from "./violation.ts";

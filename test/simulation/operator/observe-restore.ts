@@ -1,4 +1,4 @@
-import type { SeedRestore, InPlaceRestore } from "../../../operator/plan/cluster/observation.ts";
+import type { SeedRestore } from "../../../operator/plan/cluster/observation.ts";
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
 /**

@@ -1,8 +1,8 @@
-import type { Recovery } from "../../../operator/plan/cluster/observation.ts";
 import type { ModelEvent } from "./environment.ts";
 import { isAlive, isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type ModelRecovery, type World, copyWorld, healthyWorld } from "./world.ts";
+import type { Recovery } from "../../../operator/plan/cluster/seeding/replacement.ts";
 
 /**
  * The incarnation that a recovery starts. A recovery rebuilds a cluster from one surviving member after the quorum is

@@ -19,7 +19,6 @@ import type { DesiredObject } from "../../../resources/cluster-objects.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { FINALIZERS } from "../../../types/names.ts";
-import { seedSnapshot } from "../../../types/restore/seed-snapshot.ts";
 import { durationMs } from "../../../types/schema/duration.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
@@ -51,8 +50,6 @@ import { withMountFailures } from "./with-mount-failures.ts";
 import { withNodes } from "./with-nodes.ts";
 import { observeExternalAddresses } from "./observe-external-addresses.ts";
 import { observePolicy } from "./observe-policy.ts";
-import { observeRecovery } from "./observe-recovery.ts";
-import { observeInPlaceRestore } from "./observe-in-place-restore.ts";
 import { observedTls } from "../../tls/observe-tls.ts";
 import { podCreationProblem } from "./pod-creation-problem.ts";
 import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
@@ -62,6 +59,7 @@ import type { RefusalTracker } from "../refusal-tracker.ts";
 import type { UnresponsiveTracker } from "../unresponsive-tracker.ts";
 import { desiredObjects } from "../desired-objects.ts";
 import { observePartner } from "./observe-partner.ts";
+import { observeReplacement } from "./observe-replacement.ts";
 
 /** An observation, together with the Kubernetes objects that it was built from. */
 export interface Observed {
@@ -110,8 +108,7 @@ export async function observeCluster(
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);
   const seedRestore = await observeSeedRestore(dependencies, cluster);
-  const inPlaceRestore = observeInPlaceRestore(dependencies, cluster);
-  const recovery = observeRecovery(dependencies, cluster, objects);
+  const replacing = observeReplacement(dependencies, cluster, objects);
   const changeFor = (desired: EtcdCluster): TemplateChange | undefined =>
     objects.statefulSet && observeTemplate(dependencies, withAuth(desired, auth), objects.statefulSet, objects);
   const change = changeFor(cluster);
@@ -147,8 +144,7 @@ export async function observeCluster(
     claims: await observeClaims(dependencies, cluster, objects),
     members,
     ...(seedRestore && { seedRestore }),
-    ...(inPlaceRestore && { inPlaceRestore }),
-    ...(recovery && { recovery }),
+    ...replacing,
     ...(takeover && { takeOver: takeover.takeOver }),
     ...(observedPartner && { partner: observedPartner.partner }),
     ...(policy && { policy }),
@@ -190,7 +186,6 @@ function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cl
     ...renewalSettings(cluster, objects),
     ...(nodeGoneForMs !== undefined && { nodeGoneForMs }),
     ...(autoReplace?.damagedData === true && { replacesDamaged: true }),
-    restore: seedSnapshot(cluster) !== undefined || cluster.status?.restoring?.promotes !== undefined,
     ...(bootstrap?.adopt !== undefined && { adopt: bootstrap.adopt }),
     ...(ignoreSuccessor !== undefined && { ignoredSuccessor: ignoreSuccessor }),
   };

@@ -15,9 +15,6 @@ import { fetchSpace, spaceProblem } from "../../../plan/backup/job-space.ts";
 import type { JobSpace } from "../../../types/jobs/job-space.ts";
 import type { EtcdBackupStore } from "../../../types/store/etcd-backup-store.ts";
 import { BY_CLUSTER_REF, BY_STORE } from "../../backup/backup-indexes.ts";
-import { APPEND_START_LIMIT_MS } from "../../../plan/cluster/lifecycle/append-archive-tail.ts";
-import { appendJobName } from "../../../types/restore/archive-tail.ts";
-import { observeArchiveTail } from "./observe-archive-tail.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;
 type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
@@ -42,22 +39,7 @@ export async function observeSeedRestore(
     store: name,
     hasStore: store !== undefined,
     ...(problem && { problem: problem.message }),
-    ...(await observeJobs(dependencies, cluster)),
-  };
-}
-
-/** An in-place restore first runs the Jobs that append to the archives. They never exist beside the restore Job. */
-async function observeJobs(
-  dependencies: ObserverDependencies,
-  cluster: EtcdCluster,
-): Promise<Pick<SeedRestore, "job" | "tail">> {
-  if (!cluster.status?.restoring || findRestoreJob(dependencies, cluster))
-    return { job: await restoreJobOutcome(dependencies, cluster) };
-  const job = findAppendJob(dependencies, cluster);
-  const pods = dependencies.informers.pods.byIndex(BY_CLUSTER, keyOf(cluster));
-  return {
-    job: await observeJob(dependencies, job, pods, APPEND_START_LIMIT_MS),
-    tail: observeArchiveTail(dependencies, cluster, job),
+    job: await restoreJobOutcome(dependencies, cluster),
   };
 }
 
@@ -90,18 +72,15 @@ export async function restoreJobOutcome(dependencies: ObserverDependencies, clus
   return isFromEarlierRestore && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
 }
 
-/** Returns the cluster's restore Job, unless it belongs to an earlier cluster with the same name. */
-export function findRestoreJob(caches: Caches, cluster: EtcdCluster): StoredJob | undefined {
-  return findOwnJob(caches, cluster, restoreJobName(cluster.metadata.name));
-}
-
-/** Returns the cluster's Job that appends to an archive. */
-export function findAppendJob(caches: Caches, cluster: EtcdCluster): StoredJob | undefined {
-  return findOwnJob(caches, cluster, appendJobName(cluster.metadata.name));
-}
-
-function findOwnJob({ informers }: Caches, { metadata }: EtcdCluster, name: string): StoredJob | undefined {
-  const { namespace, uid } = metadata;
-  const job = informers.jobs.get(keyText({ namespace, name }));
-  return job?.metadata.ownerReferences?.some((owner) => owner.uid === uid) === true ? job : undefined;
+/**
+ * Returns the cluster's restore Job, unless it belongs to an earlier cluster with the same name. A stored restore may have
+ * left the Job NAME-archive in its place, which holds a member's volume until it is deleted.
+ */
+export function findRestoreJob(
+  { informers }: Caches,
+  { metadata: { namespace, name, uid } }: EtcdCluster,
+): StoredJob | undefined {
+  return [restoreJobName(name), `${name}-archive`]
+    .map((jobName) => informers.jobs.get(keyText({ namespace, name: jobName })))
+    .find((job) => job?.metadata.ownerReferences?.some((owner) => owner.uid === uid));
 }

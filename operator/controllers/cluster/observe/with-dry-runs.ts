@@ -7,9 +7,9 @@ import { mountsPolicy } from "../../../resources/pod/policy-mount.ts";
 import { DATA_VOLUME, memberClaim } from "../../../resources/storage/member-claim.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { claimName, policyConfigName } from "../../../types/names.ts";
-import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
 import { inheritedFrom, withInheritedMetadata } from "../../../resources/inherited-metadata.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
 
 /**
  * Checks with dry runs whether the API server would accept replacements for the pods and claims that the planner may
@@ -28,7 +28,7 @@ export async function withDryRuns(
     (observation.cluster.replacesDamaged === true && memberDamage(observation, ordinal) !== undefined) ||
     (observation.cluster.renewsVolumes === true && expansion?.stage === "Unrequested");
   const ordinalsWithNewVolume = new Set(observation.claims.filter(needsNewVolume).map(({ ordinal }) => ordinal));
-  const isRestoreNext = observation.inPlaceRestore?.isRequested === true && !observation.inPlaceRestore.inProgress;
+  const isRestoreNext = observation.restoreRequest !== undefined && !observation.replacement;
   const rejecting = podThatRejectsPolicy(statefulSet, pods, observation);
   const checkPod = async (observed: Pod): Promise<Pod> => {
     const { ordinal, upToDate } = observed;

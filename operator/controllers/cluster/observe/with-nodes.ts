@@ -54,8 +54,8 @@ async function observeTopology(reader: NodeReader, pods: readonly Pod[]): Promis
 }
 
 /** Checks whether all pods are healthy and none is about to be stopped. No step then depends on a node's state. */
-function isAtRest({ cluster, pods, claims, recorded, inPlaceRestore, recovery }: Observation): boolean {
-  if (recorded.operation || inPlaceRestore || recovery || cluster.deletion) return false;
+function isAtRest({ cluster, pods, claims, recorded, restoreRequest, replacement, recovery }: Observation): boolean {
+  if (recorded.operation || restoreRequest || replacement || recovery || cluster.deletion) return false;
   if (pods.length !== cluster.desired || claims.some(({ renewalCause }) => renewalCause !== undefined)) return false;
   return pods.every(({ ready, upToDate, process }) => ready && upToDate && "healthy" in process && process.healthy);
 }

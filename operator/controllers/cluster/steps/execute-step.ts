@@ -1,10 +1,8 @@
 import { failpoint } from "../../../config/failpoint.ts";
-import type { GrantJoin, GrantSeed, Step } from "../../../plan/cluster/step.ts";
+import type { GrantJoin, GrantSeed, Step, BackUpSurvivor } from "../../../plan/cluster/step.ts";
 import { finalBackup, survivorBackup } from "../../../resources/backup/requested-backup.ts";
 import { timestamp } from "../../../types/condition.ts";
-import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-status.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { executeRestoreInPlace, isInPlaceRestoreStep } from "./restore-in-place.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { restoreSeedVolume, isSeedRestoreStep } from "./restore-seed-volume.ts";
 import { grantAdopt, grantJoin, grantSeed } from "./grant-permit.ts";
@@ -16,8 +14,10 @@ import { StepError } from "./step-error.ts";
 import { beginTakeOver, endTakeOver } from "./takeover-steps.ts";
 import { promoteVolume, verifyData } from "./pod-requests.ts";
 import { requestBackup } from "./request-backup.ts";
-import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
-import type { HexId } from "../../../types/hex-id.ts";
+import type { ParentCluster } from "../../../types/cluster/seeding-schema.ts";
+import { isSeedingRecord, recordSeeding } from "./record-seeding.ts";
+import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
+import { recoverySnapshotRequest, restoreSnapshotRequest } from "../observe/observe-snapshots.ts";
 
 /**
  * Executes one step of the plan. It makes no decisions: if the state differs from the observation, the step fails and
@@ -30,7 +30,7 @@ export async function executeStep(
   observed: Observed,
 ): Promise<StepOutcome> {
   if (isSeedRestoreStep(step)) return restoreSeedVolume(dependencies, cluster, step, observed);
-  if (isInPlaceRestoreStep(step)) return executeRestoreInPlace(dependencies, cluster, step, observed);
+  if (isSeedingRecord(step)) return recordSeeding(dependencies, cluster, step, observed);
   if (isMemberStep(step)) {
     const outcome = await changeMembers(dependencies, cluster, step, observed);
     await failpoint(FAILPOINT_BY_STEP[step.kind]);
@@ -58,14 +58,6 @@ export async function executeStep(
       return DONE;
     case "GrantSeed":
       return bootstrapCluster(dependencies, cluster, step, observed);
-    case "LatchSeedStarted":
-      await recordStatus(dependencies, cluster, seedStartedStatus(cluster));
-      await failpoint("after-latch-seed-started");
-      return DONE;
-    case "LatchCluster":
-      await recordStatus(dependencies, cluster, bootstrappedStatus(cluster, step.clusterId));
-      await failpoint("after-latch-cluster");
-      return DONE;
     case "BeginTakeOver":
       return beginTakeOver(dependencies, cluster, step);
     case "EndTakeOver":
@@ -77,7 +69,12 @@ export async function executeStep(
       await failpoint("after-verify-data");
       return DONE;
     case "PromoteVolume":
-      await promoteVolume(dependencies, cluster, step, observed.objects);
+      await promoteVolume(
+        dependencies,
+        await recordParent(dependencies, cluster, { clusterID: step.clusterId, member: step.pod }),
+        step,
+        observed.objects,
+      );
       await failpoint("after-promote-volume");
       return DONE;
     case "FinalBackup":
@@ -85,7 +82,7 @@ export async function executeStep(
       await failpoint("after-final-backup");
       return DONE;
     case "BackUpSurvivor":
-      await requestBackup(dependencies, cluster, survivorBackup(cluster, step.ordinal, step.fromVolume));
+      await backUpSurvivor(dependencies, cluster, step);
       await failpoint("after-back-up-survivor");
       return DONE;
   }
@@ -119,17 +116,19 @@ async function bootstrapCluster(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
   step: GrantSeed,
-  { objects, observation }: Observed,
+  { objects }: Observed,
 ): Promise<StepOutcome> {
   const seed = { podUid: step.podUid, grantedAt: timestamp(dependencies.clock.unixMs()), started: false };
   // The member may serve clients and lose its disk before the operator observes its revision.
-  const { revision: highestRevision, lackedRevisions = 0 } = step;
-  const { kind, formerClusterId: formerClusterID } = observation.inPlaceRestore?.inProgress ?? {};
-  const revision = highestRevision !== undefined && { revision: highestRevision - REVISION_BUMP - lackedRevisions };
+  const highestRevision = Math.max(step.revision ?? 0, cluster.status?.highestRevision ?? 0);
+  const { seeding, restoring } = cluster.status ?? {};
+  const clusterID = seeding?.parent?.clusterID ?? restoring?.formerClusterID;
+  const parent = clusterID !== undefined &&
+    step.formerRevision !== undefined && { clusterID, revision: step.formerRevision, member: step.pod };
   const recorded = await recordStatus(dependencies, cluster, {
     seed,
-    ...(highestRevision !== undefined && { highestRevision }),
-    ...(kind === "Failover" && formerClusterID !== undefined && { lastFailover: { formerClusterID, ...revision } }),
+    ...(highestRevision > 0 && { highestRevision }),
+    ...(seeding && parent && { seeding: { ...seeding, parent } }),
   });
   await failpoint("after-latch-seed");
   await grantSeed(dependencies, recorded, step, objects);
@@ -150,17 +149,30 @@ async function permitJoin(
   return DONE;
 }
 
-function seedStartedStatus({ status }: EtcdCluster): Pick<EtcdClusterStatus, "seed"> {
-  if (!status?.seed) throw new StepError("cannot mark the first member as started: status.seed is missing");
-  return { seed: { ...status.seed, started: true } };
+/** Only the old data says which cluster a promoted copy belongs to, and the pod stops reporting that once it is prepared. */
+function recordParent(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  parent: ParentCluster,
+): Promise<EtcdCluster> {
+  const { seeding } = cluster.status ?? {};
+  return recordStatus(dependencies, cluster, { ...(seeding && { seeding: { ...seeding, parent } }) });
 }
 
-/** A site that has failed over is the primary, even if its only member is lost before the next observation. */
-function bootstrappedStatus(cluster: EtcdCluster, clusterID: HexId): Partial<EtcdClusterStatus> {
-  const { seed, restoring, partner } = cluster.status ?? {};
-  return {
-    clusterID,
-    ...(seed && seedStartedStatus(cluster)),
-    ...(restoring && partner && { partner: { ...partner, role: "Primary" } }),
-  };
+async function backUpSurvivor(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  { ordinal, purpose }: BackUpSurvivor,
+): Promise<void> {
+  const restore = pendingInPlaceRestore(dependencies, cluster);
+  const request = {
+    Replacement: cluster.status?.restoring,
+    RestoreRequest: restore && restoreSnapshotRequest(restore),
+    Recovery: recoverySnapshotRequest(cluster),
+  }[purpose];
+  await requestBackup(
+    dependencies,
+    cluster,
+    request && survivorBackup(cluster, request, ordinal, purpose === "Replacement"),
+  );
 }

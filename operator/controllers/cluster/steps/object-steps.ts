@@ -29,6 +29,7 @@ import { DONE, type StepOutcome } from "./member-steps.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { markClaim, patchClaim } from "./patch-claim.ts";
 import { scaleStatefulSet } from "./scale-stateful-set.ts";
+import type { EtcdBackup } from "../../../types/backup/etcd-backup.ts";
 
 /** A step that changes Kubernetes objects. */
 export type ObjectStep =
@@ -92,7 +93,7 @@ export async function changeObjects(
       const backup = dependencies.informers.backups.get(
         keyText({ namespace: cluster.metadata.namespace, name: step.name }),
       );
-      if (backup) await deleteObject(dependencies.client, backupKind, backup, "same-object");
+      if (backup) await deleteWithSnapshot(dependencies, backup);
       return DONE;
     }
     case "TakeClaim":
@@ -157,6 +158,17 @@ async function deletePod(
   return refusal === undefined
     ? DONE
     : { kind: "NotYet", cause: `the PodDisruptionBudget does not allow the eviction yet (${refusal})` };
+}
+
+async function deleteWithSnapshot({ client }: ControllerDependencies, backup: EtcdBackup): Promise<void> {
+  const { namespace, name, resourceVersion } = backup.metadata;
+  if (backup.spec.deletionPolicy !== "Delete")
+    await client.mergePatch(
+      backupKind,
+      { namespace, name },
+      { metadata: { resourceVersion }, spec: { deletionPolicy: "Delete" } },
+    );
+  await deleteObject(client, backupKind, backup, "same-object");
 }
 
 async function deleteClaim(

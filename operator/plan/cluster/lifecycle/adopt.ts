@@ -1,6 +1,6 @@
+import { must } from "../../../../server/base/assert.ts";
 import { claimName } from "../../../types/names.ts";
-import { RETRY_MS, act, wait } from "../make-decision.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
+import { RETRY_MS, act, wait, adviseStart } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { claimAt, clusterIdOf, unhealthyPodMessage, podAt } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
@@ -9,6 +9,9 @@ import { hasQuorum } from "../quorum.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 import type { GrantAdopt, TakeClaim, TakeObjects } from "../step.ts";
 import { memberPods } from "../storage/kept-copies.ts";
+import { bootstrapOperation } from "../seeding/bootstrap-operation.ts";
+import { isAdoptionTarget, volumeRole } from "../storage/volume-role.ts";
+import { recordClusterId } from "../membership/cluster-identity.ts";
 
 /** How long the adoption of the first member waits for the other pods to respond. */
 const POD_WAIT_MS = 60_000;
@@ -24,19 +27,26 @@ const QUORUM_WAIT_MS = 600_000;
  * permission to start a member. If the field is unset, the volumes are left untouched, and the status explains how to
  * adopt them.
  */
-export function adopt(observation: Observation): Decision | undefined {
-  const { cluster, recorded, inPlaceRestore, pods } = observation;
-  if (inPlaceRestore?.inProgress) return undefined;
-  // Once the cluster has its ID, the adoption finishes even if `spec.bootstrap.adopt` is removed. Until then the field is
-  // needed, because a cluster with neither gets the defaults of a new one.
-  if (recorded.clusterId !== undefined) return adoptClaim(observation) ?? adoptVolume(observation);
-  if (cluster.adopt === undefined) return reportRetainedClaims(observation);
-  if (pods.some((pod) => clusterIdOf(pod) !== undefined)) {
-    // A cluster that serves records its ID first. The next permit may be refused, and the status must describe that cluster.
-    return adoptClaim(observation) ?? (hasQuorum(observation) ? undefined : adoptVolume(observation));
-  }
-  if (cluster.desired === 0) return undefined;
-  return adoptClaim(observation) ?? awaitAllPods(observation) ?? adoptVolume(observation) ?? waitForQuorum(observation);
+export function adopt(observation: Observation): Decision {
+  if (observation.cluster.adopt === undefined) return must(adviseAdoption(observation));
+  const recording = recordClusterId(observation);
+  if (!recording)
+    return (
+      adoptClaim(observation) ??
+      awaitAllPods(observation) ??
+      adoptVolume(observation) ??
+      awaitAdoptedMembers(observation)
+    );
+  // A cluster that serves records its ID first. The next permit may be refused, and the status must describe that cluster.
+  return adoptClaim(observation) ?? (hasQuorum(observation) ? undefined : adoptVolume(observation)) ?? recording;
+}
+
+/**
+ * Adopts the volumes whose pods were late. Once the cluster has its ID, that continues even if `spec.bootstrap.adopt` is
+ * removed. Until then the field is needed, because a cluster with neither gets the defaults of a new one.
+ */
+export function finishAdoption(observation: Observation): Decision | undefined {
+  return adoptClaim(observation) ?? adoptVolume(observation);
 }
 
 /**
@@ -56,10 +66,12 @@ export function adoptObjects(observation: Observation): Decision | undefined {
 /** Labels a claim as belonging to this cluster once its member has resumed. A kept copy follows once the cluster serves. */
 function adoptClaim(observation: Observation): Decision | undefined {
   const { cluster, claims, recorded } = observation;
-  const claim = claims.find(({ formerUid, ordinal, isKept }) => {
+  const claim = claims.find((candidate) => {
+    const { formerUid, ordinal } = candidate;
     if (formerUid === undefined) return false;
     const pod = podAt(observation, ordinal);
-    if (formerUid === cluster.adopt) return isKept ? observation.members : hasResumed(pod);
+    if (formerUid === cluster.adopt)
+      return volumeRole(observation, candidate) === "Kept" ? observation.members : hasResumed(pod);
     return recorded.clusterId !== undefined && clusterIdOf(pod) === recorded.clusterId;
   });
   if (!claim) return undefined;
@@ -82,20 +94,13 @@ function adoptVolume(observation: Observation): Decision | undefined {
   return step && adoptionDecision(observation, step, `${step.pod} is resuming with its existing member identity`);
 }
 
-/**
- * Reports the retained claims, their former owner and how to adopt them, unless this cluster has begun to bootstrap.
- */
-function reportRetainedClaims(observation: Observation): Decision | undefined {
-  const { recorded, seedRestore } = observation;
-  return recorded.seed || seedRestore ? undefined : adviseAdoption(observation);
-}
-
-function adviseAdoption({ cluster, recorded, claims }: Observation): Decision | undefined {
+/** Reports the retained claims, their former owner and how to adopt them. */
+export function adviseAdoption({ cluster, recorded, claims }: Observation): Decision | undefined {
   const retained = claims.filter(({ formerUid, terminating }) => formerUid !== undefined && !terminating);
   if (retained.length === 0) return undefined;
   const names = retained.map(({ ordinal }) => claimName(cluster.name, ordinal)).join(", ");
   const message = `${names}: retained from an earlier EtcdCluster ${cluster.name}, and left unchanged. To reuse the data, set spec.bootstrap.adopt to ${formerUids(retained).join(" or ")}; to start empty, delete the PVCs`;
-  return wait("ForeignVolume", message, RETRY_MS.manualFix, recorded.operation);
+  return adviseStart("ForeignVolume", message, recorded.operation);
 }
 
 function formerUids(claims: readonly Claim[]): readonly string[] {
@@ -117,14 +122,6 @@ function adoptionPermitStep(observation: Observation, pod: Pod): GrantAdopt | un
 }
 
 /**
- * Checks whether a claim is part of the adoption. This uses the claim's label, because the volume's owner file may name
- * an even earlier EtcdCluster.
- */
-export function isAdoptionTarget({ cluster }: Observation, claim: Claim | undefined): boolean {
-  return claim !== undefined && cluster.adopt !== undefined && (claim.isOwned || claim.formerUid === cluster.adopt);
-}
-
-/**
  * Creates a pod for every retained volume, and waits up to `POD_WAIT_MS` for all pods to respond before the first
  * member resumes.
  */
@@ -136,7 +133,7 @@ function awaitAllPods(observation: Observation): Decision | undefined {
     const others = formerUids(claims);
     const hint = others.length === 0 ? "" : `; PVCs exist for ${others.join(" and ")}`;
     const message = `no PVC of the EtcdCluster ${cluster.adopt ?? ""} (label kvorum.io/cluster-uid) exists to adopt${hint}: correct spec.bootstrap.adopt, or remove it to start empty`;
-    return wait("AdoptionBlocked", message, RETRY_MS.manualFix, recorded.operation);
+    return adviseStart("AdoptionBlocked", message, recorded.operation);
   }
   if ((statefulSet?.replicas ?? 0) < size) {
     const message = `scaling the StatefulSet to ${String(size)} replicas, one for each retained volume`;
@@ -168,11 +165,11 @@ function blockOnMixedClusters(observation: Observation): Decision | undefined {
   if (new Set(clusterIds.map(({ id }) => id)).size < 2) return undefined;
   const volumes = clusterIds.map(({ name, id }) => `${name} has data from cluster ${id}`).join(", ");
   const message = `${volumes}: delete the PVCs, then the pods, of the members that you do not want to adopt`;
-  return wait("AdoptionBlocked", message, RETRY_MS.manualFix, recorded.operation);
+  return adviseStart("AdoptionBlocked", message, recorded.operation);
 }
 
 /** Waits for the adopted members to form a quorum, which they do without the operator. */
-function waitForQuorum(observation: Observation): Decision {
+function awaitAdoptedMembers(observation: Observation): Decision {
   const size = adoptedSize(observation);
   const starting = observation.pods.filter(({ process }) => process.kind === "Starting").length;
   const adopting = bootstrapOperation(observation);
@@ -182,7 +179,7 @@ function waitForQuorum(observation: Observation): Decision {
     return wait("Adopting", message, RETRY_MS.memberProcess, adopting);
   }
   const message = `a majority of the adopted members is not running; if they cannot start, restore a backup: ${describePods(observation)}`;
-  return wait("AdoptionBlocked", message, RETRY_MS.manualFix, adopting);
+  return adviseStart("AdoptionBlocked", message, adopting);
 }
 
 function adoptedSize(observation: Observation): number {

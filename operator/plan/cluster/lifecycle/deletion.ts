@@ -1,3 +1,4 @@
+import { must } from "../../../../server/base/assert.ts";
 import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { finalBackup } from "./final-backup.ts";
@@ -10,9 +11,8 @@ import { keptCopies } from "../storage/kept-copies.ts";
  * Plans the deletion of an EtcdCluster, and of its claims if the deletion policy requires that. A broken cluster never
  * blocks its own deletion: if the final backup fails, the claims are kept and the finalizer is removed.
  */
-export function planDeletion(observation: Observation, noDataMessage: string | undefined): Decision | undefined {
-  const { deletion: request } = observation.cluster;
-  if (!request) return undefined;
+export function planDeletion(observation: Observation, noDataMessage: string | undefined): Decision {
+  const request = must(observation.cluster.deletion);
   if (request.isOrphaning === true)
     return removeFinalizer(
       observation,

@@ -39,9 +39,9 @@ export type FinalBackupProgress =
  * volumes one at a time, because each backup reports its last term and index.
  */
 export function finalBackup(observation: Observation, deletion: Deletion): FinalBackupProgress {
-  const { recorded, inPlaceRestore, statefulSet } = observation;
+  const { recorded, replacement, statefulSet } = observation;
   if (deletion.finalBackup) return finishFinalBackup(observation, deletion, deletion.finalBackup);
-  if (inPlaceRestore?.inProgress) return failed("a restore or recovery was in progress");
+  if (replacement) return failed("a restore or recovery was in progress");
   if (recorded.clusterId === undefined) return failed("the cluster has never run");
   if ((statefulSet?.replicas ?? 0) > 0) {
     const message = "stopping the members, so that the final backup holds every write";

@@ -22,6 +22,12 @@ export function planHibernation(observation: Observation): Decision | undefined 
   return hasQuorum(observation) ? (planLearner(observation) ?? stopPods(observation)) : undefined;
 }
 
+/** Plans for a cluster that has neither data nor replicas. */
+export function stayIdle(observation: Observation): Decision {
+  if ((observation.statefulSet?.replicas ?? 0) === 0) return reportHibernation(observation);
+  return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Hibernating", "spec.replicas is 0: stopping the pods");
+}
+
 /** Warns that a hibernated primary takes its standby out of service. */
 export function standbyWarning({ cluster, partner }: Observation): string | undefined {
   if (cluster.desired > 0 || partner?.role !== "Primary" || !partner.isRequested) return undefined;

@@ -3,6 +3,9 @@ import { claimAt, podAt, seedOrdinal, unhealthyPodMessage } from "../member-pod.
 import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { ObservedNode } from "../observed-node.ts";
+import type { Decision } from "../decision.ts";
+import { RETRY_MS, isPassive, wait } from "../make-decision.ts";
+import { volumeRole } from "../storage/volume-role.ts";
 
 /** How long a dead node may still be reported as ready. Kubernetes needs about 50 seconds by default. */
 const NODE_DETECTION_LIMIT_MS = 120_000;
@@ -13,9 +16,10 @@ const NODE_DETECTION_LIMIT_MS = 120_000;
  */
 export function obstaclesBeforeStop(observation: Observation): readonly string[] {
   const pods = observation.pods.filter((pod) => isNodeDown(pod.node) || mayBeOnDeadNode(observation, pod));
+  const seed = observation.claims.find((claim) => volumeRole(observation, claim) !== "Kept")?.ordinal;
   const volumes = observation.claims.filter(({ ordinal }) => {
     const pod = podAt(observation, ordinal);
-    return (ordinal === 0 || pod?.node !== undefined) && !pods.some((other) => other === pod);
+    return (ordinal === seed || pod?.node !== undefined) && !pods.some((other) => other === pod);
   });
   return [
     ...pods.map((pod) => stuckPodMessage(observation, pod)),
@@ -26,7 +30,7 @@ export function obstaclesBeforeStop(observation: Observation): readonly string[]
 /** Describes the nodes that hold up an in-place restore which has begun to stop the pods. */
 export function obstaclesAfterStop(observation: Observation): readonly string[] {
   const seed = seedOrdinal(observation);
-  const isPromotion = observation.inPlaceRestore?.inProgress?.promotion !== undefined;
+  const isPromotion = observation.replacement?.promotion !== undefined;
   const pods = observation.pods.filter(({ ordinal, node, terminating }) => {
     if (isPromotion && ordinal !== seed) return false;
     // A pod that the kubelet fails to delete is the only sign of a dead node that the operator may not read.
@@ -81,4 +85,13 @@ function volumeObstacle(observation: Observation, ordinal: number): string | und
   if (observation.members) return problem;
   const objects = `pvc/${claimName(observation.cluster.name, ordinal)} pod/${pod}`;
   return `${problem}; if that disk is lost, run "kubectl delete ${objects} --wait=false --ignore-not-found"`;
+}
+
+/**
+ * Reports the nodes that hold up the restore, unless `decision` has a step to execute. Such a step may remove the
+ * obstacle, for example by replacing a member. The EtcdRestore fails if the reason RestoreBlocked lasts too long.
+ */
+export function reportObstacles(decision: Decision, effect: string, obstacles: readonly string[]): Decision {
+  if (obstacles.length === 0 || !isPassive(decision)) return decision;
+  return wait("RestoreBlocked", `${effect}, because ${obstacles.join("; ")}`, RETRY_MS.pod, decision.operation);
 }

@@ -5,8 +5,7 @@ import type { Observation } from "../observation.ts";
  * Returns a decision to do nothing while `spec.paused` is set. The status is still updated, and `status.operation` is
  * preserved.
  */
-export function pause({ cluster, recorded }: Observation): Decision | undefined {
-  if (!cluster.paused) return undefined;
+export function pause({ recorded }: Observation): Decision {
   return {
     step: { kind: "None" },
     reason: "Paused",

@@ -16,6 +16,7 @@ import { promotableCopies, promotionObstacle } from "../partner/promote-volume.t
 import { blindSpot, secondPrimaryMessage } from "../partner/second-primary.ts";
 import { hasDiverged, isHistoryUnknown, partnerProblem, partnerRunning } from "../partner/site-members.ts";
 import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
+import { areMembersResuming } from "../membership/quorum-lost.ts";
 
 type Update = ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason };
 
@@ -25,18 +26,18 @@ const type = "RecoveryPossible";
  * Computes `status.quorumLostAt`. The timestamp identifies one outage, which lasts until the operator or the
  * kubelets see the members serve.
  */
-export function quorumLostAt(observation: Observation, { reason }: Decision): string | undefined {
+export function quorumLostAt(observation: Observation): string | undefined {
   const { recorded, cluster, nowMs } = observation;
   if (mayHaveQuorum(observation) || plannedStop(observation) || isOvertaken(observation)) return undefined;
   // A new timestamp cancels a refused request. It would otherwise proceed as soon as the partner is out of sight.
   if (isRefused(observation)) return timestamp(nowMs);
-  const isLost = recorded.clusterId !== undefined && cluster.desired > 0 && reason !== "Resuming";
+  const isLost = recorded.clusterId !== undefined && cluster.desired > 0 && !areMembersResuming(observation);
   return recorded.quorumLostAt ?? (isLost ? timestamp(nowMs) : undefined);
 }
 
 function isRefused(observation: Observation): boolean {
-  const { recovery, inPlaceRestore } = observation;
-  return recovery?.isCurrent === true && !inPlaceRestore?.inProgress && secondPrimaryMessage(observation) !== undefined;
+  const { recovery, replacement } = observation;
+  return recovery?.isCurrent === true && !replacement && secondPrimaryMessage(observation) !== undefined;
 }
 
 /**
@@ -44,8 +45,8 @@ function isRefused(observation: Observation): boolean {
  * only waited, it would continue unattended at the next cut of the link.
  */
 function isOvertaken(observation: Observation): boolean {
-  const { inPlaceRestore, recorded } = observation;
-  const canRollBack = inPlaceRestore?.inProgress?.canRollBack === true && recorded.seed?.started !== true;
+  const { replacement, recorded } = observation;
+  const canRollBack = replacement?.formerClusterId !== undefined && recorded.seed?.started !== true;
   return canRollBack && secondPrimaryMessage(observation) !== undefined;
 }
 
@@ -54,8 +55,8 @@ function isOvertaken(observation: Observation): boolean {
  * rebuilt from, which revisions would be lost, and what to write in `spec.recovery`.
  */
 export function recoveryPossible(observation: Observation, decision: Decision): Update {
-  const lostAt = quorumLostAt(observation, decision);
-  if (lostAt !== undefined && observation.inPlaceRestore?.inProgress)
+  const lostAt = quorumLostAt(observation);
+  if (lostAt !== undefined && observation.replacement)
     return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
   const refusal = secondPrimaryMessage(observation);
   const fence = fenceMessage(observation);
@@ -162,7 +163,7 @@ export function withSurvivors(
   observation: Observation,
   decision: Decision,
 ): readonly MemberStatus[] {
-  const lostAt = quorumLostAt(observation, decision);
+  const lostAt = quorumLostAt(observation);
   if (lostAt === undefined || recoveryPossible(observation, decision).status !== "True") return rows;
   const ranked = [
     ...survivors(observation).map((pod) => ({ name: pod.name, message: describeSurvivor(observation, pod, lostAt) })),

@@ -1,5 +1,4 @@
 import { MAX_INDEX_SHARE, memoryBesideThreads, storeLimits } from "../../../../server/memory/limits.ts";
-import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { Decision } from "../decision.ts";
 import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import type { MemberLimits, Observation } from "../observation.ts";
@@ -7,6 +6,7 @@ import { hasQuorum } from "../quorum.ts";
 import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
 import { sizedVoters, sizeText } from "../space/member-space.ts";
 import { awaitExpansion } from "../storage/await-expansion.ts";
+import { quantityValue } from "../../../types/schema/quantity.ts";
 
 /**
  * Delays a rollout until the members' data fits the quota and the memory limit of the new pod template, and the volumes
@@ -68,7 +68,7 @@ function awaitVolumes(observation: Observation, quotaBytes: number): Decision | 
   const claims = observation.claims.filter(({ capacity = 0, expansion }) => {
     return expansion?.stage !== "FileSystemPending" && (quantityValue(capacity) ?? 0) < 2 * quotaBytes;
   });
-  const waiting = isRaised ? awaitExpansion({ ...observation, claims }) : undefined;
+  const waiting = isRaised ? awaitExpansion(observation, claims) : undefined;
   const explanation = `the quota of ${sizeText(quotaBytes)} waits for that, and no pod is restarted meanwhile`;
   return waiting && { ...waiting, message: `${waiting.message}; ${explanation}` };
 }

@@ -1,6 +1,8 @@
-import { RETRY_MS, wait } from "../make-decision.ts";
+import { RETRY_MS, wait, act } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
+import { bootstrapOperation } from "../seeding/bootstrap-operation.ts";
+import { clusterIdOf } from "../member-pod.ts";
 
 /**
  * Returns a decision to wait if the pods report different cluster IDs, or an ID other than the one in the status. Two
@@ -16,4 +18,16 @@ export function blockOnClusterIdMismatch({ pods, recorded }: Observation): Decis
   if (expectedId === undefined || !mismatch) return undefined;
   const message = `${mismatch.name} belongs to cluster ${mismatch.id}, but this is cluster ${expectedId}: the operator makes no changes until you determine which cluster holds the data`;
   return wait("ClusterIDMismatch", message, RETRY_MS.manualFix, recorded.operation);
+}
+
+/** Records the ID that a member reports, if the cluster has none yet. */
+export function recordClusterId(observation: Observation): Decision | undefined {
+  if (observation.recorded.clusterId !== undefined) return undefined;
+  for (const pod of observation.pods) {
+    const clusterId = clusterIdOf(pod);
+    if (clusterId === undefined) continue;
+    const message = `${pod.name} is running with cluster ID ${clusterId}`;
+    return act({ kind: "LatchCluster", clusterId }, "Bootstrapping", message, bootstrapOperation(observation));
+  }
+  return undefined;
 }

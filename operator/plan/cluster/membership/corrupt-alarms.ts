@@ -3,6 +3,7 @@ import { hexId, type HexId } from "../../../types/hex-id.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
+import { isPassive } from "../make-decision.ts";
 
 /** An alarm as etcd's Status lists it. Protobuf's text format leaves out an ID of 0. */
 const CORRUPT_ALARM = /^(?:memberID:(\d+) +)?alarm:CORRUPT\b/;
@@ -15,12 +16,10 @@ const UNKNOWN_MEMBER: HexId = "0";
  * so this rule needs only the member list. The status keeps the reason and the message of `decision`.
  */
 export function disarmFormerAlarm(observation: Observation, decision: Decision): Decision {
-  const { members, pods, partner, recorded, inPlaceRestore } = observation;
-  const isIdle = decision.step.kind === "None" || decision.step.kind === "Wait";
-  if (!members || !isIdle || dependsOnPartner(observation)) return decision;
+  const { members, pods, partner, recorded, replacement } = observation;
+  if (!members || !isPassive(decision) || dependsOnPartner(observation)) return decision;
   const current = new Set([...members.map(({ id }) => id), ...(partner?.pods.map(({ memberId }) => memberId) ?? [])]);
-  const isFormer = (id: HexId): boolean =>
-    id === UNKNOWN_MEMBER ? inPlaceRestore?.inProgress !== undefined : !current.has(id);
+  const isFormer = (id: HexId): boolean => (id === UNKNOWN_MEMBER ? replacement !== undefined : !current.has(id));
   for (const { ordinal, process } of pods) {
     if (process.kind !== "Running" || process.isLearner || process.clusterId !== recorded.clusterId) continue;
     const memberId = corruptMembers(process).find(isFormer);

@@ -1,7 +1,15 @@
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
-import { faultsOf, hasFreshVolume, unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
+import {
+  faultsOf,
+  hasFreshVolume,
+  unhealthyPodMessage,
+  isHealthy,
+  ordinalsWithoutPod,
+  podAt,
+  seedOrdinal,
+} from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
@@ -17,21 +25,20 @@ const RESUMING_MS = 600_000;
 
 /**
  * Plans for a cluster in which the operator sees no quorum. These rules remove no member and delete no claim, because
- * an unreachable member may return and be needed. They only do the following, and otherwise wait:
+ * an unreachable member may return and be needed. They only do the following:
  * - Scale the StatefulSet up until every member has a pod. This is how a hibernated cluster resumes.
  * - Restart an outdated pod that does not respond, if the operator's own rollout took it down or its container is not
  *   running. Reverting the template or adding memory can thus fix even a cluster in which nothing runs.
  * - Restart an outdated pod whose member refuses to start.
  * - Restart outdated pods with TLS, if the members serve but authentication locks the operator out.
  */
-export function quorumLost(observation: Observation): Decision {
+export function regainQuorum(observation: Observation): Decision | undefined {
   return (
     scaleUpToMembers(observation) ??
     restartRolloutTarget(observation) ??
     restartCrashing(observation) ??
     restartForLogin(observation) ??
-    loginRequired(observation) ??
-    waitForQuorum(observation)
+    loginRequired(observation)
   );
 }
 
@@ -68,32 +75,50 @@ function restartCrashing(observation: Observation): Decision | undefined {
   return decision && inFlight ? { ...decision, operation: inFlight } : decision;
 }
 
-function waitForQuorum(observation: Observation): Decision {
-  const { pods, recorded } = observation;
-  const inFlight = recorded.operation;
+/** Reports why the operator sees no quorum. */
+export function waitForQuorum(observation: Observation): Decision {
+  const inFlight = observation.recorded.operation;
   if (dependsOnPartner(observation) && hasDiverged(observation))
     return wait("PartnerDiverged", partnerProblem(observation), RETRY_MS.pod, inFlight);
   const explained = plannedStop(observation) ?? unconfirmedQuorum(observation);
   if (explained) return wait(explained.reason, explained.message, RETRY_MS.memberProcess, inFlight);
-  const isResuming = inFlight?.type === "Resume" && stalledForMs(observation, inFlight.startedMs, pods) < RESUMING_MS;
-  if (dependsOnPartner(observation) && (!isResuming || pods.some(({ process }) => process.kind === "Running")))
-    return wait("PartnerUnreachable", partnerProblem(observation), RETRY_MS.pod, inFlight);
-  const reason = isResuming && !hasLostMajority(observation) ? "Resuming" : "QuorumLost";
-  return wait(reason, quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
+  if (areMembersResuming(observation))
+    return wait("Resuming", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
+  return dependsOnPartner(observation)
+    ? wait("PartnerUnreachable", partnerProblem(observation), RETRY_MS.pod, inFlight)
+    : wait("QuorumLost", quorumLostMessage(observation), RETRY_MS.memberProcess, inFlight);
+}
+
+/** Checks whether the quorum is missing only because the operator is about to start the members, or has just done so. */
+export function areMembersResuming(observation: Observation): boolean {
+  const {
+    cluster,
+    statefulSet,
+    pods,
+    recorded: { operation },
+  } = observation;
+  if (cluster.paused) return false;
+  if ((statefulSet?.replicas ?? 0) < existingReplicas(observation)) return true;
+  if (operation?.type !== "Resume" || stalledForMs(observation, operation.startedMs, pods) >= RESUMING_MS) return false;
+  return dependsOnPartner(observation)
+    ? pods.every(({ process }) => process.kind !== "Running")
+    : !hasLostMajority(observation);
 }
 
 /** Checks whether so many volumes are empty or gone that the other members cannot form a quorum. */
 function hasLostMajority(observation: Observation): boolean {
   const lost = memberPods(observation).filter(hasFreshVolume).length;
   const remaining = (memberReplicas(observation) ?? 0) - lost;
-  return !dependsOnPartner(observation) && remaining < majority(observation.recorded.voters ?? 1);
+  return remaining < majority(observation.recorded.voters ?? 1);
 }
 
 /**
  * Returns the number of replicas that gives every member a pod. If the member list is unknown, the claims show which
  * members exist.
  */
-function existingReplicas({ members = [], claims, cluster }: Observation): number {
+function existingReplicas(observation: Observation): number {
+  const { members = [], claims, cluster, replacement } = observation;
+  if (replacement) return seedOrdinal(observation) + 1;
   // During an adoption, the former EtcdCluster's claims may hold members too, and some of those claims may be gone.
   const isAdopting = cluster.adopt !== undefined;
   const isMemberClaim = ({ isOwned, formerUid }: Claim): boolean =>

@@ -4,16 +4,18 @@ import type { Decision } from "../decision.ts";
 import { maxCreatablePods } from "../objects.ts";
 import type { QuorateObservation } from "../quorum.ts";
 import { ordinalLimit } from "../storage/kept-copies.ts";
+import type { Observation } from "../observation.ts";
+import { claimsWithRole } from "../storage/volume-role.ts";
 
 /**
  * Returns the number of replicas that the StatefulSet needs: the desired size, or more if a member still has a higher
  * ordinal. `grow` and `shrink` scale the StatefulSet to this number.
  */
-export function neededReplicas(observation: QuorateObservation): number {
+export function neededReplicas(observation: Observation): number {
   return Math.max(ordinalLimit(observation), occupiedReplicas(observation));
 }
 
-function occupiedReplicas({ members }: QuorateObservation): number {
+function occupiedReplicas({ members = [] }: Observation): number {
   return Math.max(0, ...members.map(({ ordinal }) => (ordinal === undefined ? 0 : ordinal + 1)));
 }
 
@@ -21,7 +23,7 @@ function occupiedReplicas({ members }: QuorateObservation): number {
  * Returns the maximum number of replicas that the StatefulSet may have now. A re-created StatefulSet always gets enough
  * replicas for the members, because it would otherwise stop their pods.
  */
-function maxReplicas(observation: QuorateObservation): number {
+function maxReplicas(observation: Observation): number {
   const { statefulSet } = observation;
   if (statefulSet) return statefulSet.firstOrdinalWithoutCertificate ?? Infinity;
   return Math.max(occupiedReplicas(observation), maxCreatablePods(observation));
@@ -31,7 +33,7 @@ function maxReplicas(observation: QuorateObservation): number {
  * Scales the StatefulSet up. Extra pods are harmless, because a pod that is not a member waits until the operator
  * permits it to join. No pod is created before its certificate exists. An operation in progress continues unchanged.
  */
-export function grow(observation: QuorateObservation): Decision | undefined {
+export function grow(observation: Observation): Decision | undefined {
   const needed = Math.min(neededReplicas(observation), maxReplicas(observation));
   const replicas = observation.statefulSet?.replicas ?? 0;
   if (replicas >= needed) return undefined;
@@ -47,11 +49,10 @@ export function grow(observation: QuorateObservation): Decision | undefined {
  * disappears once its pod is gone. With this order, neither a crash nor a spec change between the two steps leaves a
  * removed member's data behind.
  */
-export function shrink(observation: QuorateObservation): Decision | undefined {
-  const { claims, statefulSet } = observation;
-  const needed = neededReplicas(observation);
-  const [last] = claims
-    .filter(({ isOwned, terminating, isKept, ordinal }) => isOwned && !terminating && !isKept && ordinal >= needed)
+export function shrink(observation: QuorateObservation, needed = neededReplicas(observation)): Decision | undefined {
+  const { statefulSet } = observation;
+  const [last] = claimsWithRole(observation, "Member", "Empty", "OldCopy")
+    .filter(({ ordinal }) => ordinal >= needed)
     .toSorted((a, b) => b.ordinal - a.ordinal);
   if (last) {
     const name = podName(observation.cluster.name, last.ordinal);

@@ -5,8 +5,9 @@ import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 import type { Observation } from "../observation.ts";
-import { dependsOnPartner, isPaired, type Partner } from "./observed-partner.ts";
+import { dependsOnPartner, type Partner } from "./observed-partner.ts";
 import { partnerProblem, partnerRunning, fitProblem } from "./site-members.ts";
+import { blindSpot } from "./second-primary.ts";
 
 /** How a standby differs from the ordinary membership rules. Its members have no vote that a replacement must keep. */
 export const STANDBY_OVERRIDES: RuleOverrides = {
@@ -16,9 +17,7 @@ export const STANDBY_OVERRIDES: RuleOverrides = {
 /** Applies the rules that precede the ordinary lifecycle of a site with a partner. */
 export function followPartner(observation: Observation): Decision | undefined {
   const { partner, members, cluster, recorded } = observation;
-  if (!partner || !isPaired(observation)) return undefined;
-  if (partner.isAwaited) return cluster.desired > 0 ? joinPartner(observation, partner) : undefined;
-  if (!members) return undefined;
+  if (!partner || !members) return undefined;
   if (partner.role === "Switching")
     return wait("SwitchingOver", "waiting for the switchover to end", RETRY_MS.memberProcess, recorded.operation);
   if (partner.misplaced) {
@@ -32,7 +31,7 @@ export function followPartner(observation: Observation): Decision | undefined {
 }
 
 /** Records the partner's cluster ID. The pods come first, because a cluster with an ID gets no defaults of a new one. */
-function joinPartner(observation: Observation, partner: Partner): Decision | undefined {
+export function joinPartner(observation: Observation, partner: Partner): Decision | undefined {
   const primary = partnerRunning(observation).find(({ healthy }) => healthy);
   if (partner.mayBootstrap && partner.pods.every(({ hasData }) => hasData !== true))
     return createPair(observation, partner);
@@ -45,8 +44,7 @@ function joinPartner(observation: Observation, partner: Partner): Decision | und
   const problem = admissionProblem(observation, partner) ?? fitProblem(observation);
   if (problem !== undefined) return blocked(observation, problem);
   const message = `joining ${partner.name} as its standby`;
-  if (!observation.statefulSet)
-    return grow({ ...observation, members: [] }) ?? wait("JoiningPartner", message, RETRY_MS.pod);
+  if (!observation.statefulSet) return grow(observation) ?? wait("JoiningPartner", message, RETRY_MS.pod);
   return act({ kind: "LatchCluster", clusterId: primary.clusterId }, "JoiningPartner", message);
 }
 
@@ -56,7 +54,7 @@ function joinPartner(observation: Observation, partner: Partner): Decision | und
  */
 function createPair(observation: Observation, { name, pods }: Partner): Decision | undefined {
   const { cluster, statefulSet } = observation;
-  const scaling = (statefulSet?.replicas ?? 0) < cluster.desired ? grow({ ...observation, members: [] }) : undefined;
+  const scaling = (statefulSet?.replicas ?? 0) < cluster.desired ? grow(observation) : undefined;
   if (scaling) return scaling;
   const silent = pods.find(({ ordinal, hasData }) => ordinal < cluster.desired && hasData === undefined);
   if (silent) {
@@ -79,6 +77,7 @@ function admissionProblem({ cluster }: Observation, { name, pods }: Partner): st
   return `${pod.name} does not admit these members: name ${cluster.name} in spec.partner of ${name}, and wait for its rollout`;
 }
 
-function blocked({ recorded }: Observation, message: string): Decision {
-  return wait("StandbyBlocked", message, RETRY_MS.pod, recorded.operation);
+function blocked(observation: Observation, cause: string): Decision {
+  const message = [cause, ...blindSpot(observation)].join(". ");
+  return wait("StandbyBlocked", message, RETRY_MS.pod, observation.recorded.operation);
 }

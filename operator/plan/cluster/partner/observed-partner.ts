@@ -74,15 +74,15 @@ export function respondingPartners(partner: Partner | undefined): readonly Runni
 interface OwnCluster {
   readonly partner?: Partner;
   readonly recorded: { readonly clusterId?: HexId };
-  readonly inPlaceRestore?: { readonly inProgress?: { readonly formerClusterId?: HexId } };
+  readonly replacement?: { readonly formerClusterId?: HexId };
 }
 
 /**
  * Finds a pod of the other site that serves as a primary. A primary of another cluster counts even without a quorum,
  * because it needs nothing from this site to regain one.
  */
-export function partnerPrimary({ partner, recorded, inPlaceRestore }: OwnCluster): PartnerPod | undefined {
-  const ownId = recorded.clusterId ?? inPlaceRestore?.inProgress?.formerClusterId;
+export function partnerPrimary({ partner, recorded, replacement }: OwnCluster): PartnerPod | undefined {
+  const ownId = recorded.clusterId ?? replacement?.formerClusterId;
   const voters = partner?.pods.filter(
     ({ running }) => running?.isLearner === false && running.site?.role !== "Standby",
   );

@@ -1,8 +1,8 @@
 import { ordinalsForMembers } from "../../../types/cluster/ordinal-limit.ts";
 import { claimName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
-import { damagedVoters } from "../known-damage.ts";
-import { act, RETRY_MS, wait } from "../make-decision.ts";
+import { damagedVoters, canSendSnapshot } from "../known-damage.ts";
+import { act, RETRY_MS, wait, isPassive } from "../make-decision.ts";
 import { claimAt, podAt } from "../member-pod.ts";
 import { verificationProof, type CopyProof } from "../membership/copy-proof.ts";
 import type { Claim } from "../observation.ts";
@@ -16,7 +16,7 @@ import { deleteDiskCommand } from "../volume-problem.ts";
  */
 export function keepOldCopy(observation: QuorateObservation, decision: Decision): Decision {
   const claim = oldCopy(observation);
-  if (!claim || observation.inPlaceRestore?.inProgress) return decision;
+  if (!claim) return decision;
   const { ordinal, uid } = claim;
   const name = claimName(observation.cluster.name, ordinal);
   // These steps are not part of the operation in progress, which keeps its phase.
@@ -30,8 +30,9 @@ export function keepOldCopy(observation: QuorateObservation, decision: Decision)
   const proof = bestProof(observation, claim);
   if (proof?.kind === "Due") return { ...act(proof.step, "VerifyingData", message), ...inFlight };
   if (proof?.kind === "Running" || proof?.kind === "Proven")
-    return decision.reason === "AsWanted" ? wait("VerifyingData", message, RETRY_MS.memberProcess) : decision;
-  if (decision.reason !== "AsWanted" && decision.reason !== "MembershipBlocked") return decision;
+    return decision.step.kind === "None" ? wait("VerifyingData", message, RETRY_MS.memberProcess) : decision;
+  const canJoin = healthyVoters(observation).some((voter) => canSendSnapshot(observation, voter));
+  if (canJoin ? decision.step.kind !== "None" : !isPassive(decision)) return decision;
   const cause = proof?.kind === "Failed" ? proof.error : "it has found damage";
   const remedy = `keep a copy of that volume for a salvage, and then run ${deleteDiskCommand(observation, ordinal)}`;
   return wait("MembershipBlocked", `${message}, but ${cause}: ${remedy}`, RETRY_MS.pod);

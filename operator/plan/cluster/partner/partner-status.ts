@@ -26,7 +26,7 @@ export function partnerStatus(
   previous: PartnerStatus | undefined,
   shouldRefreshStats: boolean,
 ): PartnerStatus | undefined {
-  if (!observation.partner || !isPaired(observation)) return observation.inPlaceRestore?.inProgress && previous;
+  if (!observation.partner || !isPaired(observation)) return observation.replacement && previous;
   const { name, namespace, role, probedMs, lastSyncTime: recordedTime } = observation.partner;
   const { primary, standby } = membersByRole(observation);
   const isDue = recordedTime === undefined || Math.abs(probedMs - Date.parse(recordedTime)) >= SYNC_REFRESH_MS;

@@ -1,26 +1,20 @@
-import { claimName, podName } from "../../../types/names.ts";
+import { podName } from "../../../types/names.ts";
 import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
 import type { Decision } from "../decision.ts";
 import { failingPods } from "../status/failing-pods.ts";
-import { isAdoptionTarget } from "../lifecycle/adopt.ts";
-import { bootstrapOperation } from "../lifecycle/bootstrap-operation.ts";
 import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
-import type { Promotion } from "../promotion.ts";
-import { hasQuorum } from "../quorum.ts";
 import { earlierCopies } from "../storage/kept-copies.ts";
-import { isEmpty, keepStep } from "../storage/volume-deletion.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 import { dependsOnPartner } from "./observed-partner.ts";
+import { bootstrapOperation } from "../seeding/bootstrap-operation.ts";
+import { isEmpty } from "../storage/volume-role.ts";
 
-/**
- * Describes why a member cannot become the primary on its own volume. Such a failover takes no backup first, so it must
- * not leave an intact member's writes behind.
- */
+/** Describes why a member cannot become the primary on its own volume. */
 export function promotionObstacle(observation: Observation, chosen: Survivor): string | undefined {
   const askForStore = "name a backup store in spec.recovery.storeRef";
   if (!dependsOnPartner(observation)) return `only a standby can fail over in place: ${askForStore}`;
@@ -30,8 +24,7 @@ export function promotionObstacle(observation: Observation, chosen: Survivor): s
     return `${chosen.name} has the CORRUPT alarm: name another member or, to accept its data, ${askForStore}`;
   if (claimAt(observation, chosen.ordinal)?.terminating !== false)
     return `the PVC of ${chosen.name} would disappear with its pod: name another member, or ${askForStore}`;
-  const newer = usableSurvivors(observation).find(({ process }) => isAhead(process, chosen.process));
-  return newer && `${newer.name} has writes that ${chosen.name} lacks: name that member`;
+  return undefined;
 }
 
 /** Lists the members that could be promoted on their volumes, the most advanced one first. */
@@ -81,7 +74,11 @@ export function beginPromotion(observation: Observation, { name, ordinal, proces
   const data =
     process.kind === "Running" ? `revision ${String(process.revision)} and the rest of its log` : "its kept copy";
   return act(
-    { kind: "BeginReplacement", promotion: { ordinal, compared, ...(kept && { keptOrdinal: kept.ordinal }) } },
+    {
+      kind: "BeginReplacement",
+      volumes: [],
+      promotion: { ordinal, compared, ...(kept && { keptOrdinal: kept.ordinal }) },
+    },
     "Recovering",
     `promoting ${name} on its volume, with ${data}: stopping all pods first`,
     operationFor(observation, "Bootstrap", name),
@@ -93,17 +90,16 @@ export function beginPromotion(observation: Observation, { name, ordinal, proces
  * or has had it. Until then nothing is lost, and the request can be withdrawn.
  */
 export function prepareSeed(observation: Observation, pod: Pod): Decision | undefined {
-  const { inPlaceRestore, recorded } = observation;
+  const { replacement, recorded } = observation;
   const { name, uid, ordinal, process } = pod;
-  if (!inPlaceRestore?.inProgress?.promotion || process.kind !== "Waiting") return undefined;
+  if (!replacement?.promotion || process.kind !== "Waiting") return undefined;
   const { promotion, memberId, former, volume } = process;
   if (promotion?.state === "Prepared" || (recorded.seed && volume === "Granted")) return undefined;
   const operation = bootstrapOperation(observation);
   const message = `${name} is building the new cluster beside its data`;
   if (promotion?.state === "Running") return wait("Recovering", message, RETRY_MS.memberProcess, operation);
-  const claim = claimAt(observation, ordinal);
-  const isEarlierCopy = claim !== undefined && (claim.isKept === true || claim.uid === recorded.oldCopyUid);
-  const isExpected = isEarlierCopy || former?.clusterId === inPlaceRestore.inProgress.formerClusterId;
+  // A recovery promotes a kept copy, which belongs to an earlier cluster.
+  const isExpected = replacement.cause === "Recovery" || former?.clusterId === replacement.formerClusterId;
   if (!promotion && memberId !== undefined && former && isExpected)
     return act(
       { kind: "PromoteVolume", pod: name, podUid: uid, memberId, clusterId: former.clusterId },
@@ -119,8 +115,8 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
 
 /** Reports a seed whose pod cannot run, while the request can still be withdrawn. */
 export function reportFailingSeed(observation: Observation): Decision | undefined {
-  const { cluster, inPlaceRestore, recorded } = observation;
-  const ordinal = inPlaceRestore?.inProgress?.promotion?.ordinal;
+  const { cluster, replacement, recorded } = observation;
+  const ordinal = replacement?.promotion?.ordinal;
   if (ordinal === undefined || recorded.seed || !failingPods(observation).includes(ordinal)) return undefined;
   if (podAt(observation, ordinal)?.isFirstCrash && !nodeProblem(observation, ordinal)) return undefined;
   const cause = unhealthyPodMessage(observation, ordinal);
@@ -130,30 +126,4 @@ export function reportFailingSeed(observation: Observation): Decision | undefine
 function blockPromotion(observation: Observation, name: string, cause: string, retry: string): Decision {
   const message = `${name} cannot be promoted (${cause}): ${retry}remove spec.recovery, and then name another member`;
   return wait("RecoveryBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
-}
-
-/**
- * Proposes the deletion of the standby's other claims once the promoted member serves, except for the old copy. Their pods
- * keep them until the ordinary repair restarts those, which it does after the failover has ended. If the promoted member
- * has lost its volume, they are all kept.
- */
-export function finishPromotion(
-  observation: Observation,
-  { ordinal: seed, keptOrdinal, compared }: Promotion,
-): Decision {
-  const operation = bootstrapOperation(observation);
-  const claim = observation.claims.find((other) => {
-    const { ordinal, isKept, terminating } = other;
-    // The adoption has not yet taken the claim of a pod that never responded.
-    const isOwned = other.isOwned || isAdoptionTarget(observation, other);
-    const isOldCopy = ordinal === keptOrdinal && compared.includes(ordinal);
-    return isOwned && !isKept && !terminating && ordinal !== seed && !isOldCopy && !isEmpty(observation, other);
-  });
-  const result = hasQuorum(observation) ? "the promoted member serves" : "the promoted member has lost its volume";
-  if (!claim) return act({ kind: "EndReplacement" }, "Recovering", result, operation);
-  const name = claimName(observation.cluster.name, claim.ordinal);
-  if (!hasQuorum(observation))
-    return act(keepStep(claim), "Recovering", `keeping ${name}, because ${result}`, operation);
-  const message = `deleting ${name}, which has the standby's data`;
-  return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, "Recovering", message, operation);
 }

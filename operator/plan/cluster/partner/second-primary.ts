@@ -34,14 +34,14 @@ export function secondPrimaryMessage(observation: Observation): string | undefin
 }
 
 function rivalMessage(observation: Observation, { name: pod, running }: PartnerPod): string {
-  const { partner, recorded, inPlaceRestore, cluster } = observation;
+  const { partner, recorded, replacement, cluster } = observation;
   const other = partner?.name ?? "";
   const remedy = `so there would be two primaries: to continue with this site's data, stop ${other} first`;
   if (!running?.healthy) return `${pod} is a primary that may regain its quorum, ${remedy}`;
   const isFollowing = running.clusterId === recorded.clusterId && partner?.diverged.length === 0;
   const rejoin = `otherwise, rejoin as its standby on empty volumes with "kubectl kvorum rejoin ${cluster.name}"`;
   const atRest = isFollowing ? "to swap the roles, switch over" : rejoin;
-  const alternative = inPlaceRestore?.inProgress ? "otherwise, withdraw the request" : atRest;
+  const alternative = replacement ? "otherwise, withdraw the request" : atRest;
   return `${pod} serves clients as the primary, ${remedy}; ${alternative}`;
 }
 
@@ -56,10 +56,11 @@ function isReplacedPrimary(observation: Observation): boolean {
   return recorded.clusterId !== undefined && partner?.role !== "Standby" && successorOf(observation) !== undefined;
 }
 
-function refusalReason(observation: Observation, { step, reason }: Decision): ClusterReason | undefined {
-  const { recorded, inPlaceRestore, recovery, cluster, claims } = observation;
+function refusalReason(observation: Observation, { step, advisesStart }: Decision): ClusterReason | undefined {
+  const { recorded, replacement, recovery, cluster, claims } = observation;
   const isReplacing = ["BackUpSurvivor", "BeginReplacement", "PromoteVolume"].includes(step.kind);
-  if (isReplacing || (step.kind === "GrantSeed" && inPlaceRestore?.inProgress))
+  const hasReplaced = replacement !== undefined && recorded.clusterId !== undefined && step.kind === "BackUpSurvivor";
+  if ((isReplacing && !hasReplaced) || (step.kind === "GrantSeed" && replacement))
     return recovery?.isCurrent === true ? "RecoveryBlocked" : "RestoreBlocked";
   if (step.kind === "GrantSeed") return "PartnerIsPrimary";
   // A standby's own volumes can be adopted, because their members have no vote.
@@ -69,23 +70,14 @@ function refusalReason(observation: Observation, { step, reason }: Decision): Cl
   }
   const retained = claims.filter(({ formerUid }) => formerUid !== undefined);
   const wasStandby = retained.length > 0 && retained.every(({ isStandby }) => isStandby);
-  if (recorded.clusterId === undefined)
-    return ADVICE_REASONS.has(reason) && !wasStandby ? "PartnerIsPrimary" : undefined;
+  if (recorded.clusterId === undefined) return advisesStart && !wasStandby ? "PartnerIsPrimary" : undefined;
   // A partner without a quorum is more likely the site that was given up, and must not hold up this one's repairs.
   const isBesidePrimary = !dependsOnPartner(observation) && partnerPrimary(observation)?.running?.healthy === true;
   const isStopped = !hasServingQuorum(observation) && cluster.desired > 0;
   return isStopped && (isBesidePrimary || isReplacedPrimary(observation)) ? "PartnerIsPrimary" : undefined;
 }
 
-/** The reasons with which a site that has no cluster ID advises to adopt volumes, or to restore a backup. */
-const ADVICE_REASONS: ReadonlySet<ClusterReason> = new Set([
-  "ForeignVolume",
-  "AdoptionBlocked",
-  "BootstrapInterrupted",
-]);
-
 function withBlindSpot(observation: Observation, decision: Decision): Decision {
-  const isAdvice = ADVICE_REASONS.has(decision.reason) || decision.reason === "StandbyBlocked";
-  if (!isAdvice || observation.recorded.clusterId !== undefined) return decision;
+  if (!decision.advisesStart) return decision;
   return { ...decision, message: [decision.message, ...blindSpot(observation)].join(". ") };
 }

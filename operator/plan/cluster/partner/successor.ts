@@ -9,8 +9,8 @@ import { isPaired, partnerPrimary, respondingPartners } from "./observed-partner
  * and now serves as another cluster, it has failed over. If it was the primary, this site has.
  */
 export function partnerRole(observation: Observation): Claim["partnerRole"] {
-  const { partner, members, inPlaceRestore, recorded } = observation;
-  if (inPlaceRestore?.inProgress?.kind === "Failover") return "Primary";
+  const { partner, members, replacement, recorded } = observation;
+  if (replacement?.cause === "Failover") return "Primary";
   if (!partner && members) return undefined;
   if (partner && recorded.clusterId !== undefined && isPaired(observation)) {
     if (partner.role === "Standby") return "Primary";
@@ -37,8 +37,8 @@ export function successorOf(observation: Observation): HexId | undefined {
 }
 
 function isSuccessor(observation: Observation, rival: RunningMember): boolean {
-  const { recorded, inPlaceRestore, partner } = observation;
-  const ownId = recorded.clusterId ?? inPlaceRestore?.inProgress?.formerClusterId;
+  const { recorded, replacement, partner } = observation;
+  const ownId = recorded.clusterId ?? replacement?.formerClusterId;
   if (rival.clusterId === ownId) return false;
   const holdsVoters =
     ownId === undefined

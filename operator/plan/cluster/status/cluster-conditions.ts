@@ -248,8 +248,8 @@ function quorumHealthy(observation: Observation): Update {
   return { type, status: "True", reason: "QuorumHealthy", message };
 }
 
-function notBootstrappedMessage({ inPlaceRestore }: Observation): string {
-  return inPlaceRestore?.inProgress
+function notBootstrappedMessage({ replacement }: Observation): string {
+  return replacement
     ? "the members are stopped for an in-place restore or a recovery"
     : "the cluster is not bootstrapped yet";
 }

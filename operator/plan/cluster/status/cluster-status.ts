@@ -25,6 +25,7 @@ import { keptCondition } from "./kept-condition.ts";
 import { memberPods, oldCopy } from "../storage/kept-copies.ts";
 import { partnerConditions, partnerStatus } from "../partner/partner-status.ts";
 import { runningProcesses } from "../running-processes.ts";
+import { activeMode } from "../mode.ts";
 
 /** The conditions that a cluster has only while they apply to it. */
 const OPTIONAL_CONDITIONS: readonly string[] = [
@@ -65,6 +66,8 @@ export function clusterStatus(
     auth: previousAuth,
     authFromStandby: _authFromStandby,
     partner: previousPartner,
+    seeding: _seeding,
+    lastFailover: _lastFailover,
     ...preserved
   } = previousStatus;
   const isAuthOn = desired.auth && (desired.auth.isEnabled ?? previousAuth?.enabled);
@@ -75,7 +78,7 @@ export function clusterStatus(
     : withPreviousStats(currentMemberStatuses, previousStatus.members);
   const volumeSize = smallestClaimSize(observation.claims, ({ capacity }) => capacity);
   const grownSize = autoGrowSize(observation);
-  const lostAt = quorumLostAt(observation, decision);
+  const lostAt = quorumLostAt(observation);
   const partner = partnerStatus(observation, previousPartner, shouldRefreshStats);
   return {
     ...preserved,
@@ -94,6 +97,7 @@ export function clusterStatus(
     ...(previousStatus.takeOver &&
       decision.takeOverPhase && { takeOver: { ...previousStatus.takeOver, phase: decision.takeOverPhase } }),
     ...(partner && { partner }),
+    ...lifecycleStatus(observation, previousStatus),
     ...(oldCopyUID !== undefined && (oldCopy(observation) || previousStatus.restoring) && { oldCopyUID }),
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
@@ -115,6 +119,18 @@ export function clusterStatus(
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
     ...(decision.operation && { operation: operationStatus(decision.operation) }),
     conditions: updatedConditions(observation, decision, backups, previousStatus.conditions),
+  };
+}
+
+/** Returns the procedure in progress, and the last failover. One that names this very cluster was canceled. */
+function lifecycleStatus(
+  observation: Observation,
+  { seeding, lastFailover, clusterID }: EtcdClusterStatus,
+): Pick<EtcdClusterStatus, "seeding" | "lastFailover"> {
+  const mode = activeMode(observation);
+  return {
+    ...(mode.kind === "Seeding" && { seeding: { ...seeding, ...mode.seeding } }),
+    ...(lastFailover && lastFailover.formerClusterID !== clusterID && { lastFailover }),
   };
 }
 

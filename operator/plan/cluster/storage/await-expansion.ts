@@ -10,8 +10,8 @@ const STALLED_AFTER_MS = 300_000;
  * Reports the volumes that are smaller than the spec requests. Only the storage provider can finish an expansion, and
  * it may never do so. The decision therefore has no step, and does not block defragmentation.
  */
-export function awaitExpansion(observation: Observation): Decision | undefined {
-  const unfinished = observation.claims.flatMap(({ ordinal, isOwned, terminating, capacity = "", expansion }) => {
+export function awaitExpansion(observation: Observation, claims = observation.claims): Decision | undefined {
+  const unfinished = claims.flatMap(({ ordinal, isOwned, terminating, capacity = "", expansion }) => {
     return expansion && isOwned && !terminating ? [{ ordinal, capacity, expansion }] : [];
   });
   if (unfinished.length === 0) return undefined;

@@ -4,7 +4,7 @@ import type { Claim, Observation } from "../observation.ts";
 import { partnerRole, successorOf } from "../partner/successor.ts";
 import { isBackingOff } from "../refusal-backoff.ts";
 import type { MarkClaim } from "../step.ts";
-import { isEmpty } from "./volume-deletion.ts";
+import { isEmpty } from "./volume-role.ts";
 
 /**
  * Brings the claims' marks up to date before `decision` is executed. They record what the operator has seen, and must
@@ -29,10 +29,10 @@ export function markClaimsFirst(observation: Observation, decision: Decision): D
 
 /** Checks whether a kept volume has turned out to be empty, to hold a current member, or one that accepts its removal. */
 function isDoubtOver(observation: Observation, claim: Claim): boolean {
-  const { members = [], inPlaceRestore } = observation;
+  const { members = [], replacement } = observation;
   if (members.some(({ ordinal }) => ordinal === claim.ordinal)) return true;
   const process = podAt(observation, claim.ordinal)?.process;
   const isRemoved = process?.kind === "Waiting" && process.volume === "Owned" && !process.diverged;
   // A volume with the prepared data of a replacement is reported as empty too.
-  return !inPlaceRestore?.inProgress && (isRemoved || isEmpty(observation, claim));
+  return !replacement && (isRemoved || isEmpty(observation, claim));
 }

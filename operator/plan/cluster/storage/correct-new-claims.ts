@@ -4,7 +4,7 @@ import { act } from "../make-decision.ts";
 import type { Observation } from "../observation.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import { replaceStatefulSet } from "./replace-stateful-set.ts";
-import { isEmpty } from "./volume-deletion.ts";
+import { isEmpty } from "./volume-role.ts";
 
 /**
  * Applies a corrected `spec.storage` to a cluster that has no data, because its claims were never bound. A renewal

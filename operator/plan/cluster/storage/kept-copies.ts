@@ -1,15 +1,15 @@
 import { ordinalsForMembers } from "../../../types/cluster/ordinal-limit.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
+import { claimsWithRole } from "./volume-role.ts";
 
 /** Lists the claims that stay until a person releases them, because they may hold the last copy of a write. */
 export function keptCopies(observation: Observation): readonly Claim[] {
-  return observation.claims.filter((claim) => claim.isKept === true && isUnused(observation, claim));
+  return claimsWithRole(observation, "Kept");
 }
 
 /** Finds the claim that keeps the standby's data after a failover in place, until a second member has that data. */
 export function oldCopy(observation: Observation): Claim | undefined {
-  const { claims, recorded } = observation;
-  return claims.find((claim) => claim.uid === recorded.oldCopyUid && !claim.isKept && isUnused(observation, claim));
+  return claimsWithRole(observation, "OldCopy")[0];
 }
 
 /** Lists the claims of both kinds, the old copy first. Their pods wait, and run no member. */
@@ -36,11 +36,6 @@ export function memberReplicas(observation: Observation): number | undefined {
 /** Returns the first ordinal at which no member belongs. Without copies, that is `spec.replicas`. */
 export function ordinalLimit(observation: Observation): number {
   const kept = keptCopies(observation).map(({ ordinal }) => ordinal);
-  const old = observation.inPlaceRestore?.inProgress ? undefined : oldCopy(observation)?.ordinal;
+  const old = oldCopy(observation)?.ordinal;
   return ordinalsForMembers(observation.cluster.desired, { kept, old });
-}
-
-function isUnused({ members = [], inPlaceRestore }: Observation, { ordinal, terminating }: Claim): boolean {
-  const isPromoted = ordinal === inPlaceRestore?.inProgress?.promotion?.ordinal;
-  return !terminating && !isPromoted && !members.some((member) => member.ordinal === ordinal);
 }

@@ -10,7 +10,10 @@ import { isOldCopyDispensable } from "../partner/old-copy.ts";
 import { hasQuorum, type QuorateObservation } from "../quorum.ts";
 import { runningProcesses } from "../running-processes.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
-import { keptCopies, oldCopy, ordinalLimit } from "./kept-copies.ts";
+import { oldCopy, ordinalLimit } from "./kept-copies.ts";
+import { isDeleting } from "../partner/leave-partner.ts";
+import { isEmpty, volumeRole } from "./volume-role.ts";
+import { lastCopyDoubt } from "../seeding/member-snapshots.ts";
 
 /** What becomes of a volume that a rule wants to delete. `Wait` means that the doubt may end by itself. */
 type Verdict = { readonly kind: "Delete" } | { readonly kind: "Keep" | "Wait"; readonly doubt: string };
@@ -29,22 +32,12 @@ export function unlessLastCopy(observation: Observation, decision: Decision): De
   if (!claim || verdict.kind === "Delete") return decision;
   const { operation } = observation.recorded;
   const message = `keeping ${claimName(observation.cluster.name, claim.ordinal)}, because ${verdict.doubt}`;
-  if (verdict.kind === "Keep" && !claim.isKept)
-    return { ...act(keepStep(claim), reason, message), ...(operation && { operation }) };
+  if (verdict.kind === "Keep" && volumeRole(observation, claim) !== "Kept") {
+    const keep = { kind: "MarkClaim", ordinal: claim.ordinal, uid: claim.uid, marks: { keptCopy: "true" } } as const;
+    return { ...act(keep, reason, message), ...(operation && { operation }) };
+  }
   const remedy = `to give up its data, run ${deleteDiskCommand(observation, claim.ordinal)}`;
   return wait(reason, `${message}: ${remedy}`, RETRY_MS.memberProcess, operation);
-}
-
-/** Returns the step that marks a claim as kept. */
-export function keepStep({ ordinal, uid }: Claim): Parameters<typeof act>[0] {
-  return { kind: "MarkClaim", ordinal, uid, marks: { keptCopy: "true" } };
-}
-
-/** A restore writes to the volume of ordinal 0, so it must not begin while that is a kept copy. */
-export function keptSeedVolume(observation: Observation): readonly string[] {
-  if (!keptCopies(observation).some(({ ordinal }) => ordinal === 0)) return [];
-  const cause = `the new data would replace ${claimName(observation.cluster.name, 0)}, which may hold the last copy of writes`;
-  return [`${cause}: to release it, run ${deleteDiskCommand(observation, 0)}`];
 }
 
 /**
@@ -66,18 +59,20 @@ export function unknownMemberId(observation: Observation, ordinal: number): HexI
 }
 
 function judge(observation: Observation, claim: Claim): Verdict {
-  const { cluster, inPlaceRestore, seedRestore } = observation;
-  if (cluster.deletion?.policy === "Delete") return DELETE;
-  if (claim.isKept && !observation.members?.some(({ ordinal }) => ordinal === claim.ordinal))
-    return { kind: "Keep", doubt: "it may hold the last copy of writes" };
-  if (cluster.deletion || isEmpty(observation, claim)) return DELETE;
-  const { promotion } = inPlaceRestore?.inProgress ?? {};
-  if (promotion && !promotion.compared.includes(claim.ordinal))
-    return { kind: "Keep", doubt: "the failover could not compare it" };
-  // A restore and a recovery through a store replace every volume. A new cluster's volume has only part of a backup.
-  if (!promotion && (inPlaceRestore?.inProgress || seedRestore)) return DELETE;
-  if (!hasQuorum(observation)) return { kind: "Wait", doubt: "the cluster has no quorum" };
-  return promotion ? DELETE : judgeBesideQuorum(observation, claim);
+  const { cluster, replacement, seedRestore } = observation;
+  const role = volumeRole(observation, claim);
+  if (isDeleting(observation) && cluster.deletion?.policy === "Delete") return DELETE;
+  if (role === "Kept") return { kind: "Keep", doubt: "it may hold the last copy of writes" };
+  if (isDeleting(observation) || isEmpty(observation, claim)) return DELETE;
+  if (replacement) {
+    const doubt = hasQuorum(observation) ? lastCopyDoubt(replacement, claim.ordinal) : "the new data does not serve";
+    return doubt === undefined ? DELETE : { kind: "Keep", doubt };
+  }
+  // A new cluster's volume has only part of a backup.
+  if (seedRestore) return DELETE;
+  return hasQuorum(observation)
+    ? judgeBesideQuorum(observation, claim)
+    : { kind: "Wait", doubt: "the cluster has no quorum" };
 }
 
 function judgeBesideQuorum(observation: QuorateObservation, claim: Claim): Verdict {
@@ -105,14 +100,4 @@ function judgeInStandby(observation: QuorateObservation, { ordinal }: Claim): Ve
     return { kind: "Wait", doubt: `${doubt} until ${pod.name} accepts its removal` };
   // This operator has just removed the member, for a renewal or because it could not join.
   return operation?.memberId !== undefined && operation.target === pod?.name ? DELETE : { kind: "Keep", doubt };
-}
-
-/**
- * Checks whether a claim is known to hold no data. A volume that has lost only its log still has a database. A kept claim
- * once had data, so it is pending only if it was created again for that volume.
- */
-export function isEmpty(observation: Observation, { ordinal, unbound, isKept }: Claim): boolean {
-  const process = podAt(observation, ordinal)?.process;
-  if (process?.kind === "Waiting" && process.volume === "Empty") return true;
-  return unbound?.phase === "Pending" && !unbound.hasSource && !isKept;
 }

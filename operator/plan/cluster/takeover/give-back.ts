@@ -25,7 +25,7 @@ export function giveBack(observation: QuorateObservation): Decision {
 
 /** Deletes the claims regardless of the deletion policy, because removed members cannot be adopted. */
 function discardVolumes(observation: QuorateObservation): Decision | undefined {
-  const decision = shrink({ ...observation, cluster: { ...observation.cluster, desired: 0 } });
+  const decision = shrink(observation, 0);
   return decision && { ...decision, reason: "GivingBack" };
 }
 

@@ -1,6 +1,5 @@
 import { claimName } from "../../../types/names.ts";
 import type { Decision } from "../decision.ts";
-import { adopt } from "../lifecycle/adopt.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, currentLeader, memberName } from "../member-pod.ts";
@@ -12,29 +11,28 @@ import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow, shrink } from "../membership/replicas.ts";
 import type { Member, Observation } from "../observation.ts";
 import { healthyVoters, majority, voters, type QuorateObservation } from "../quorum.ts";
-import { steadyState } from "../steady-state.ts";
 import { awaitPeerChecks } from "./await-peer-checks.ts";
 import { beginTakeOver, sizeRefusal } from "./check-source.ts";
 import { endTakeOver, giveBack } from "./give-back.ts";
 import type { TakeOver } from "./observed-takeover.ts";
 import { UNRESPONSIVE_LIMIT_MS, sourceMembers } from "./source-members.ts";
+import { adviseAdoption } from "../lifecycle/adopt.ts";
+import { awaitMembers } from "../steady-state.ts";
 
 /**
  * Plans a takeover. This cluster's members join a running etcd (the source), run beside its members, and then either
  * replace them or leave again. Leaving again is called giving back. This rule overrides the other rules about pods and
  * members, so maintenance, rollouts and restores wait until the takeover ends.
  */
-export function takeOver(observation: Observation): Decision | undefined {
-  const { takeOver: request, cluster, members } = observation;
-  if (!request) return undefined;
+export function takeOver(observation: Observation, request: TakeOver): Decision {
+  const { cluster, members } = observation;
   const shouldGiveBack = request.goal === "GiveBack" || cluster.desired === 0;
   if (!request.hasBegun) {
-    if (cluster.desired === 0) return undefined;
     const message =
       "the etcd has only its own members: delete this EtcdCluster, or set spec.bootstrap.takeOver.goal to Hold";
     return shouldGiveBack
       ? { step: { kind: "None" }, reason: "GivenBack", message }
-      : (adopt(observation) ?? beginTakeOver(observation, request));
+      : (adviseAdoption(observation) ?? beginTakeOver(observation, request));
   }
   const mismatch = blockOnClusterIdMismatch(observation);
   if (mismatch) return mismatch;
@@ -127,7 +125,7 @@ const JOIN_OVERRIDES: RuleOverrides = {
 
 function joinSource(observation: QuorateObservation): Decision | undefined {
   const decision =
-    changeMembership(observation, JOIN_OVERRIDES) ?? takeLeadership(observation) ?? awaitSteadyState(observation);
+    changeMembership(observation, JOIN_OVERRIDES) ?? takeLeadership(observation) ?? awaitMembers(observation);
   return decision && { ...decision, takeOverPhase: "Joining" };
 }
 
@@ -178,11 +176,6 @@ function takeLeadership(observation: QuorateObservation): Decision | undefined {
     "TakingOver",
     `transferring leadership from ${leader.name} to ${memberName(observation, transferee)}`,
   );
-}
-
-function awaitSteadyState(observation: QuorateObservation): Decision | undefined {
-  const decision = steadyState(observation);
-  return decision.reason === "AsWanted" || decision.reason === "UpgradeWaiting" ? undefined : decision;
 }
 
 function afterJoin(observation: QuorateObservation, { goal }: TakeOver): Decision {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { appendSpace, fetchSpace, spaceProblem, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
+import { fetchSpace, spaceProblem, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 const GIB = 2 ** 30;

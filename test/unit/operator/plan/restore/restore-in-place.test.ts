@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { previousDataCondition, previousDataText } from "../../../../../operator/plan/restore/previous-data.ts";
 import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-place.ts";
 import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
 import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";

@@ -1,9 +1,4 @@
 import { expect, test } from "vitest";
-import {
-  backUpVolumes,
-  useSurvivorVolume,
-  volumesNeedingBackup,
-} from "../../../../../../operator/plan/cluster/lifecycle/back-up-volumes.ts";
 import { claim, observed } from "../../observed.ts";
 
 const operation = { type: "Bootstrap", phase: "ScaleStatefulSet" };

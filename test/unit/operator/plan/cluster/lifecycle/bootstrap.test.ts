@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { bootstrap } from "../../../../../../operator/plan/cluster/lifecycle/bootstrap.ts";
 import { observed, pod, unreachable, waiting } from "../../observed.ts";
 
 const PERMITTED = { podUid: "p0", started: false };

@@ -1,15 +1,10 @@
 import { expect, test } from "vitest";
-import { recover } from "../../../../../../operator/plan/cluster/lifecycle/recover.ts";
 import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
-import type {
-  Observation,
-  Pod,
-  Recovery,
-  SurvivorBackup,
-} from "../../../../../../operator/plan/cluster/observation.ts";
+import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+import type { Recovery } from "../../../../../../operator/plan/cluster/seeding/replacement.ts";
 
 const BACKUP = { ordinal: 2, name: "b", state: "Verified", revision: 7, raftIndex: 10, message: "no room" } as const;
 const lastEntry = { index: 10, term: 2 };

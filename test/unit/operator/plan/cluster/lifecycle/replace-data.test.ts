@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import { replaceData } from "../../../../../../operator/plan/cluster/lifecycle/replace-data.ts";
 import { claim, NOW_MS, observed, pod, unreachable, voter, waiting } from "../../observed.ts";
 import { partner } from "../partner/sites.ts";
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import type { JobOutcome } from "../../../../../../operator/plan/backup/job-outcome.ts";
-import { restoreSeedVolume } from "../../../../../../operator/plan/cluster/lifecycle/restore-seed-volume.ts";
 import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
 import { claim, NOW_MS, observed, pod, unreachable, waiting } from "../../observed.ts";
+import { restoreSeedVolume } from "../../../../../../operator/plan/cluster/seeding/restore-seed-volume.ts";
 
 /**
  * Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. A Job restores the

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { quorumLost } from "../../../../../../operator/plan/cluster/membership/quorum-lost.ts";
 import { claim, NOW_MS, observed, pod, unreachable } from "../../observed.ts";
 
 const ROLLOUT = { type: "Rollout", phase: "DeletePod", target: "x-0", podUid: "old", startedMs: NOW_MS, attempt: 1 };

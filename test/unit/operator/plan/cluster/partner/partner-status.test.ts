@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { quorumLost } from "../../../../../../operator/plan/cluster/membership/quorum-lost.ts";
 import { partnerStatus } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
 import { NOW_MS, observed, unreachable } from "../../observed.ts";

@@ -1,12 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { failoverPossible } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
-import { replaceData } from "../../../../../../operator/plan/cluster/lifecycle/replace-data.ts";
-import {
-  finishPromotion,
-  prepareSeed,
-  promotableCopies,
-} from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
+import { prepareSeed, promotableCopies } from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";

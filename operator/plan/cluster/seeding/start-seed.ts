@@ -1,46 +1,33 @@
-import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { RETRY_MS, act, wait, adviseStart } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { restoreSeedVolume } from "./restore-seed-volume.ts";
-import { clusterIdOf, unhealthyPodMessage, podAt, seedOrdinal } from "../member-pod.ts";
+import { unhealthyPodMessage, podAt, seedOrdinal, claimAt } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { prepareSeed, reportFailingSeed } from "../partner/promote-volume.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
-import { restartOutdated } from "./restart-outdated.ts";
+import { restartOutdated } from "../lifecycle/restart-outdated.ts";
+import type { GrantSeed } from "../step.ts";
+import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
 
 /**
- * Plans the bootstrap of a new cluster. The cluster starts with one member, called the seed, and all other members then
- * join it. The seed starts only after it gets a permit, which is the operator's signed permission to start a member on
- * a volume.
+ * Starts the seed's pod, and gives it a permit, which is the operator's signed permission to start a member on a volume.
  *
  * Two seeds would form two clusters. Three rules prevent that:
  * - Only one ordinal gets the bootstrap permit.
  * - The permit is recorded in the status before it is sent.
  * - No other volume gets the permit once the first volume may have used it.
  */
-export function bootstrap(observation: Observation): Decision | undefined {
-  const { recorded, pods, cluster, statefulSet } = observation;
-  if (recorded.clusterId !== undefined) return undefined;
+export function startSeed(observation: Observation, mode: GrantSeed["mode"]): Decision {
+  const { cluster, statefulSet, replacement } = observation;
   const bootstrapping = bootstrapOperation(observation);
-  for (const pod of pods) {
-    const clusterId = clusterIdOf(pod);
-    if (clusterId === undefined) continue;
-    const message = `${pod.name} is running with cluster ID ${clusterId}`;
-    return act({ kind: "LatchCluster", clusterId }, "Bootstrapping", message, bootstrapping);
+  // The pods below the seed's ordinal run too, but none of them joins before the replacement has ended.
+  const replicas = replacement ? seedOrdinal(observation) + 1 : Math.max(cluster.desired, 1);
+  if ((statefulSet?.replicas ?? 0) < replicas) {
+    const message = `scaling the StatefulSet to ${String(replicas)} replicas`;
+    return act({ kind: "ScaleStatefulSet", replicas }, "Bootstrapping", message, bootstrapping);
   }
-  const size = Math.max(cluster.desired, recorded.seed ? 1 : 0);
-  const replicas = statefulSet?.replicas ?? 0;
-  if (size === 0 && replicas === 0) return undefined;
-  const restoring = size === 0 ? undefined : restoreSeedVolume(observation);
-  if (restoring) return restoring;
-  if (size === 0 || replicas < size) {
-    return act(
-      { kind: "ScaleStatefulSet", replicas: size },
-      "Bootstrapping",
-      `scaling the StatefulSet to ${String(size)} replicas`,
-      bootstrapping,
-    );
-  }
-  return restartOutdated(observation, bootstrapping) ?? blockOnEarlierCluster(observation) ?? startSeed(observation);
+  return (
+    restartOutdated(observation, bootstrapping) ?? blockOnEarlierCluster(observation) ?? permitSeed(observation, mode)
+  );
 }
 
 /** Blocks the bootstrap if the status has no cluster ID, but a volume shows that a cluster existed. */
@@ -61,7 +48,7 @@ function blockOnEarlierCluster(observation: Observation): Decision | undefined {
 
 const USED_VOLUME_STATES: readonly string[] = ["Granted", "Owned", "Lost"];
 
-function startSeed(observation: Observation): Decision {
+function permitSeed(observation: Observation, mode: GrantSeed["mode"]): Decision {
   const { seed } = observation.recorded;
   const bootstrapping = bootstrapOperation(observation);
   const pod = podAt(observation, seedOrdinal(observation));
@@ -69,7 +56,7 @@ function startSeed(observation: Observation): Decision {
   if (!pod || !process || pod.terminating || process.kind === "Unreachable")
     return reportFailingSeed(observation) ?? waitForSeed(observation);
   if (process.kind === "Waiting" && process.volume !== "Owned")
-    return prepareSeed(observation, pod) ?? grantPermitIfSafe(observation, pod, process.volume);
+    return prepareSeed(observation, pod) ?? grantPermitIfSafe(observation, pod, process.volume, mode);
   if (!seed || seed.started) return waitForSeed(observation);
   return act({ kind: "LatchSeedStarted" }, "Bootstrapping", `${pod.name} is bootstrapping the cluster`, bootstrapping);
 }
@@ -78,25 +65,25 @@ function grantPermitIfSafe(
   observation: Observation,
   pod: Pod,
   volume: "Empty" | "Granted" | "Lost" | "Foreign",
+  mode: GrantSeed["mode"],
 ): Decision {
   const { seed } = observation.recorded;
   switch (volume) {
     case "Foreign":
-      return wait(
+      return adviseStart(
         "ForeignVolume",
         unhealthyPodMessage(observation, seedOrdinal(observation)),
-        RETRY_MS.manualFix,
         observation.recorded.operation,
       );
     case "Lost":
       return reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, seedOrdinal(observation)));
     case "Granted":
       // A process on this volume accepted the permit, possibly in an earlier pod, but never sent a Raft message.
-      return grantPermit(observation, pod);
+      return grantPermit(observation, pod, mode);
     case "Empty":
       return seed?.started
         ? reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, seedOrdinal(observation)))
-        : grantPermit(observation, pod);
+        : grantPermit(observation, pod, mode);
   }
 }
 
@@ -104,11 +91,12 @@ function grantPermitIfSafe(
  * Grants the bootstrap permit. If `status.seed` names a different pod UID, that pod is gone and was never observed to
  * start.
  */
-function grantPermit(observation: Observation, pod: Pod): Decision {
-  const { recorded, cluster } = observation;
+function grantPermit(observation: Observation, pod: Pod, mode: GrantSeed["mode"]): Decision {
+  const { recorded } = observation;
   const isRetry = recorded.seed !== undefined && recorded.seed.podUid !== pod.uid;
-  const mode = cluster.restore ? "Restore" : "New";
-  const { revision, lackedRevisions } = (pod.process.kind === "Waiting" ? pod.process.promotion : undefined) ?? {};
+  const { revision: promoted, lackedRevisions = 0 } =
+    (pod.process.kind === "Waiting" ? pod.process.promotion : undefined) ?? {};
+  const revision = promoted ?? claimAt(observation, pod.ordinal)?.restoredRevision;
   const message = isRetry
     ? `permitting ${pod.name} to bootstrap the cluster: the previous pod disappeared before it was seen running`
     : `permitting ${pod.name} to bootstrap the cluster`;
@@ -119,7 +107,7 @@ function grantPermit(observation: Observation, pod: Pod): Decision {
       podUid: pod.uid,
       mode,
       ...(revision !== undefined && { revision }),
-      ...(lackedRevisions !== undefined && { lackedRevisions }),
+      ...(promoted !== undefined && { formerRevision: promoted - REVISION_BUMP - lackedRevisions }),
     },
     isRetry ? "BootstrapInterrupted" : "Bootstrapping",
     message,
@@ -139,5 +127,5 @@ function waitForSeed(observation: Observation): Decision {
 
 function reportInterruptedBootstrap(observation: Observation, cause: string): Decision {
   const message = `${cause}; the cluster may already have been bootstrapped, so the operator does not bootstrap it again: delete this EtcdCluster and its PVCs and re-create it, or restore a backup`;
-  return wait("BootstrapInterrupted", message, RETRY_MS.manualFix, observation.recorded.operation);
+  return adviseStart("BootstrapInterrupted", message, observation.recorded.operation);
 }

@@ -1,12 +1,10 @@
 import { needsManualIntervention } from "../../../types/jobs/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
 import { strandedOn } from "../../backup/job-outcome.ts";
-import { appendArchiveTail } from "./append-archive-tail.ts";
-import { backUpVolumes, useSurvivorVolume } from "./back-up-volumes.ts";
-import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { RETRY_MS, act, wait, adviseStart } from "../make-decision.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, podAt, unboundClaimMessage } from "../member-pod.ts";
+import { claimAt, unboundClaimMessage, seedOrdinal } from "../member-pod.ts";
 import { fenceAdvice } from "../node-problem.ts";
 import type { Claim, SeedRestore, Observation } from "../observation.ts";
 import { withProgress } from "../../../types/jobs/job-progress.ts";
@@ -19,35 +17,9 @@ const JOB_RETRY_MS = { transient: 60_000, needsUser: 300_000 } as const;
  * the backup before the cluster has any pod. Completion is recorded on the claim itself, so a re-created claim is
  * restored again, and the cluster never bootstraps on a volume that lacks the backup.
  */
-export function restoreSeedVolume(observation: Observation): Decision | undefined {
-  const { seedRestore, pods, statefulSet } = observation;
-  const claim = claimAt(observation, 0);
-  if (!seedRestore || hasSeedStarted(observation)) return undefined;
-  const foreignClaims = observation.claims.filter(({ isOwned, terminating }) => !isOwned && !terminating);
-  if (foreignClaims.length > 0) return blockOnForeignClaims(observation, foreignClaims);
-  const isRestored = claim?.isRestored === true && !claim.terminating;
-  if (isRestored) return seedRestore.job.kind === "Missing" ? undefined : removeFinishedJob(observation, seedRestore);
-  if ((statefulSet?.replicas ?? 0) > 0) {
-    const message = "stopping the pods until the backup is restored to the first volume";
-    return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", message, bootstrapOperation(observation));
-  }
-  if (pods.length > 0)
-    return waitForRestore(
-      observation,
-      `waiting for ${pods.map(({ name }) => name).join(", ")} to stop${fencingAdvice(observation)}`,
-    );
-  return (
-    backUpVolumes(observation) ??
-    useSurvivorVolume(observation) ??
-    appendArchiveTail(observation, seedRestore) ??
-    prepareRestore(observation, seedRestore)
-  );
-}
-
-/** Chooses the next step of the restore once all pods have stopped. */
-function prepareRestore(observation: Observation, seedRestore: SeedRestore): Decision {
-  const claim = claimAt(observation, 0);
-  if (claim?.terminating === true && seedRestore.job.kind !== "Missing")
+export function restoreSeedVolume(observation: Observation, seedRestore: SeedRestore): Decision {
+  const claim = claimAt(observation, seedOrdinal(observation));
+  if ((claim?.isRestored || claim?.terminating) && seedRestore.job.kind !== "Missing")
     return removeFinishedJob(observation, seedRestore);
   if (claim?.terminating === true)
     return waitForRestore(observation, `waiting for ${seedClaimName(observation)} to be deleted before re-creating it`);
@@ -62,34 +34,6 @@ function prepareRestore(observation: Observation, seedRestore: SeedRestore): Dec
 }
 
 /**
- * Returns advice about pods on an unreachable node, which may still be running. Kubernetes removes such a pod only
- * after an administrator confirms that the node is off.
- */
-function fencingAdvice({ pods }: Observation): string {
-  const unreachable = pods.filter(({ terminating, process }) => terminating && process.kind === "Unreachable");
-  if (unreachable.length === 0) return "";
-  const nodes = unreachable.map(({ name, node }) => (node ? `${name} (${node.name})` : name));
-  return `. If the node of ${nodes.join(" or ")} is down, power it off, then delete the Node or taint it node.kubernetes.io/out-of-service`;
-}
-
-/**
- * Checks whether the seed may have used its permit, which is the operator's signed permission to start the member. If
- * so, the data on the seed's volume must be kept. Pods from before an in-place restore do not count as evidence.
- */
-function hasSeedStarted(observation: Observation): boolean {
-  const { recorded, inPlaceRestore } = observation;
-  const pod = podAt(observation, 0);
-  if (recorded.seed?.started === true) return true;
-  const isRestored = claimAt(observation, 0)?.isRestored === true;
-  // The seed may have bootstrapped the cluster while its pod was unreachable, and may still be running.
-  if (recorded.seed && isRestored && pod?.unresponsiveSinceMs !== undefined && pod.isForFormerData !== true)
-    return true;
-  if (inPlaceRestore && !isRestored) return false;
-  const process = pod?.process;
-  return process?.kind === "Starting" || (process?.kind === "Waiting" && process.volume !== "Empty");
-}
-
-/**
  * Handles a Job whose node has died. Its pod may still write, so no other Job may use its volume. A new cluster starts
  * over on another volume. An in-place restore has the former data there, so it waits for the node to be fenced.
  */
@@ -98,7 +42,7 @@ function handleStrandedJob(observation: Observation, { uid }: Claim, { job }: Se
   if (node === undefined) return undefined;
   const cause = `the pod of the Job ${restoreJobName(observation.cluster.name)} does not stop on the node ${node}`;
   const bootstrapping = bootstrapOperation(observation);
-  if (observation.inPlaceRestore?.inProgress) {
+  if (observation.replacement) {
     const message = `the restore cannot continue, because ${cause}: ${fenceAdvice(node)}`;
     return wait("RestoreBlocked", message, RETRY_MS.pod, bootstrapping);
   }
@@ -117,7 +61,7 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem 
           RETRY_MS.manualFix,
           bootstrapOperation(observation),
         );
-      const message = `creating a Job to restore the backup to the volume of ${podName(observation.cluster.name, 0)}`;
+      const message = `creating a Job to restore the backup to the volume of ${podName(observation.cluster.name, seedOrdinal(observation))}`;
       return act({ kind: "CreateRestoreJob" }, "RestoringVolume", message, bootstrapOperation(observation));
     }
     case "Terminating":
@@ -126,7 +70,7 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem 
       const details = [
         withProgress(`the Job ${jobName} is running`, job.progress),
         job.problem?.message,
-        unboundClaimMessage(observation, 0),
+        unboundClaimMessage(observation, seedOrdinal(observation)),
       ];
       return waitForRestore(observation, details.filter((detail) => detail !== undefined).join("; "));
     }
@@ -154,7 +98,7 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem 
  * Deletes the Job. While one of its pods exists, the claim cannot be deleted and its volume cannot move to another
  * node.
  */
-function removeFinishedJob(observation: Observation, { job }: SeedRestore): Decision {
+export function removeFinishedJob(observation: Observation, { job }: SeedRestore): Decision {
   const message = `removing the finished Job ${restoreJobName(observation.cluster.name)}`;
   return job.kind === "Terminating" ? waitForRestore(observation, message) : deleteJob(observation, message);
 }
@@ -168,16 +112,19 @@ function deleteJob(observation: Observation, message: string): Decision {
   return act({ kind: "DeleteRestoreJob" }, "RestoringVolume", message, bootstrapOperation(observation));
 }
 
-function blockOnForeignClaims(observation: Observation, foreignClaims: readonly Claim[]): Decision {
-  const names = foreignClaims.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
-  const message = `${names}: retained from an earlier cluster, which blocks the restore. Delete these PVCs if you do not need their data, or restore into a cluster with another name. To reuse their data instead, set spec.bootstrap.adopt to ${foreignClaims[0]?.formerUid ?? "their label kvorum.io/cluster-uid"}`;
-  return wait("ForeignVolume", message, RETRY_MS.manualFix, observation.recorded.operation);
+/** Keeps a new cluster from being restored beside the volumes of an earlier one. */
+export function blockOnForeignClaims(observation: Observation): Decision | undefined {
+  const foreign = observation.claims.filter(({ isOwned, terminating }) => !isOwned && !terminating);
+  if (observation.replacement || foreign.length === 0) return undefined;
+  const names = foreign.map(({ ordinal }) => claimName(observation.cluster.name, ordinal)).join(", ");
+  const message = `${names}: retained from an earlier cluster, which blocks the restore. Delete these PVCs if you do not need their data, or restore into a cluster with another name. To reuse their data instead, set spec.bootstrap.adopt to ${foreign[0]?.formerUid ?? "their label kvorum.io/cluster-uid"}`;
+  return adviseStart("ForeignVolume", message, observation.recorded.operation);
 }
 
 function waitForRestore(observation: Observation, message: string): Decision {
   return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
-function seedClaimName({ cluster }: Observation): string {
-  return claimName(cluster.name, 0);
+function seedClaimName(observation: Observation): string {
+  return claimName(observation.cluster.name, seedOrdinal(observation));
 }

@@ -1,0 +1,25 @@
+import type { MemberSnapshot, Replacement } from "./replacement.ts";
+
+/** Lists the verified snapshots, the one with the newest data first. */
+export function newestFirst(snapshots: readonly MemberSnapshot[]): readonly MemberSnapshot[] {
+  return snapshots.filter(({ state }) => state === "Verified").toSorted((a, b) => compareSnapshots(b, a));
+}
+
+/** Compares two logs as an election does (Raft thesis 3.6.1). A later cluster has other terms, and higher revisions. */
+export function compareSnapshots(a: MemberSnapshot, b: MemberSnapshot): number {
+  return a.clusterId === b.clusterId ? a.raftTerm - b.raftTerm || a.raftIndex - b.raftIndex : a.revision - b.revision;
+}
+
+/** Finds the snapshot that the replacement has requested of a volume. */
+export function volumeSnapshot({ snapshots }: Replacement, ordinal: number): MemberSnapshot | undefined {
+  return snapshots.find((snapshot) => snapshot.fromVolume && snapshot.ordinal === ordinal);
+}
+
+/** Explains why a volume of the replaced cluster may hold the last copy of a write. Returns undefined if it holds none. */
+export function lastCopyDoubt(replacement: Replacement, ordinal: number): string | undefined {
+  const { promotion, volumes } = replacement;
+  if (promotion) return promotion.compared.includes(ordinal) ? undefined : "the failover could not compare it";
+  const snapshot = volumeSnapshot(replacement, ordinal);
+  if (!volumes.includes(ordinal) || snapshot?.state === "Verified" || snapshot?.state === "Empty") return undefined;
+  return snapshot ? `it has no snapshot (EtcdBackup ${snapshot.name}: ${snapshot.message})` : "it has no snapshot";
+}

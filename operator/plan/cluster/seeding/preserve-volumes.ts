@@ -1,0 +1,121 @@
+import type { Claim, Observation, SeedRestore } from "../observation.ts";
+import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
+import type { Decision } from "../decision.ts";
+import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
+import type { MemberSnapshot, Replacement } from "./replacement.ts";
+import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { bootstrapOperation } from "./bootstrap-operation.ts";
+import { canRollBack } from "./seeding.ts";
+import { claimName, podName } from "../../../types/names.ts";
+import { claimsWithRole } from "../storage/volume-role.ts";
+import { compareSnapshots, lastCopyDoubt, newestFirst, volumeSnapshot } from "./member-snapshots.ts";
+import { deleteDiskCommand } from "../volume-problem.ts";
+import { newerDataMessage } from "../lifecycle/survivors.ts";
+import { removeFinishedJob } from "./restore-seed-volume.ts";
+
+/**
+ * Backs up the volumes that must be read while no member serves, and then chooses the seed's volume and its data. A restore
+ * reads only the volume that it overwrites. A recovery reads all that may be newer than its source.
+ */
+export function preserveVolumes(
+  observation: Observation,
+  replacement: Replacement,
+  seedRestore: SeedRestore,
+): Decision {
+  // An earlier restore's Job may still write to a volume.
+  if (seedRestore.job.kind !== "Missing") return removeFinishedJob(observation, seedRestore);
+  const taking = takeFormerClaim(observation);
+  if (taking) return taking;
+  const ordinal = overwritableOrdinal(observation, replacement);
+  for (const claim of claimsWithRole(observation, "Former")) {
+    if (replacement.cause === "Restore" && claim.ordinal > ordinal) break;
+    const decision = backUpVolume(observation, replacement, claim) ?? awaitFailure(observation, replacement, claim);
+    if (decision) return decision;
+  }
+  if (ordinal < MAX_REPLICAS) return chooseSource(observation, replacement, ordinal);
+  const message = `every volume may hold the last copy of writes: to release one, run ${deleteDiskCommand(observation, 0)}`;
+  return wait("RestoreBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
+}
+
+/** Takes the claim of a pod that an adoption never reached. Its data is the cluster's, and is replaced with the rest. */
+export function takeFormerClaim(observation: Observation): Decision | undefined {
+  const [claim] = claimsWithRole(observation, "AwaitingAdoption");
+  if (!claim) return undefined;
+  const { ordinal, uid } = claim;
+  const message = `adopting PVC ${claimName(observation.cluster.name, ordinal)}`;
+  return act({ kind: "TakeClaim", ordinal, uid }, "Adopting", message, bootstrapOperation(observation));
+}
+
+/** Requests the snapshot of a volume that needs one, and waits until it is verified or has failed. */
+export function backUpVolume(
+  observation: Observation,
+  replacement: Replacement,
+  { ordinal, node }: Claim,
+): Decision | undefined {
+  if (!replacement.volumes.includes(ordinal)) return undefined;
+  const name = claimName(observation.cluster.name, ordinal);
+  const [reason, operation] = [progressReason(replacement), bootstrapOperation(observation)];
+  const message = `backing up ${name} before its data is replaced`;
+  const snapshot = volumeSnapshot(replacement, ordinal);
+  if (!snapshot) return act({ kind: "BackUpSurvivor", ordinal, purpose: "Replacement" }, reason, message, operation);
+  if (snapshot.state !== "Pending") return undefined;
+  const advice = `if that disk${node ? ` on the node ${node.name}` : ""} is lost, run "kubectl delete pvc ${name} --wait=false"`;
+  return wait(
+    reason,
+    `${message}; ${advice}. EtcdBackup ${snapshot.name}: ${snapshot.message}`,
+    RETRY_MS.pod,
+    operation,
+  );
+}
+
+/** Returns the reason with which a replacement reports its work on the former volumes. */
+export function progressReason({ cause }: Replacement): ClusterReason {
+  return cause === "Restore" ? "RestoringVolume" : "Recovering";
+}
+
+/** Returns the first ordinal whose volume is dispensable, or may still become so. */
+function overwritableOrdinal(observation: Observation, replacement: Replacement): number {
+  const isUnsaved = ({ ordinal }: Claim): boolean =>
+    (volumeSnapshot(replacement, ordinal)?.state ?? "Pending") !== "Pending" &&
+    lastCopyDoubt(replacement, ordinal) !== undefined;
+  const staying = [
+    ...claimsWithRole(observation, "Kept", "Foreign"),
+    ...claimsWithRole(observation, "Former").filter(isUnsaved),
+  ];
+  let ordinal = 0;
+  while (staying.some((claim) => claim.ordinal === ordinal)) ordinal++;
+  return ordinal;
+}
+
+/** A restore whose store fails still has a cluster to return to, so its EtcdRestore fails. Any other replacement continues. */
+function awaitFailure(observation: Observation, replacement: Replacement, { ordinal }: Claim): Decision | undefined {
+  const snapshot = volumeSnapshot(replacement, ordinal);
+  if (replacement.cause !== "Restore" || snapshot?.state !== "Failed" || !canRollBack(observation)) return undefined;
+  const message = `the restore is about to roll back, because EtcdBackup ${snapshot.name} failed: ${snapshot.message}`;
+  return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
+}
+
+/** Lets the newest data win in a recovery, unless a person has seen it and insists on another member. */
+function chooseSource(observation: Observation, replacement: Replacement, ordinal: number): Decision {
+  const { cluster, recovery } = observation;
+  const choose = (snapshot: MemberSnapshot | undefined): Decision => {
+    const data = snapshot
+      ? `revision ${String(snapshot.revision)} of ${podName(cluster.name, snapshot.ordinal)}`
+      : "the snapshot";
+    const step = { kind: "ChooseSource", ordinal, ...(snapshot && { backup: snapshot.name }) } as const;
+    const message = `restoring ${data} to ${claimName(cluster.name, ordinal)}`;
+    return act(step, progressReason(replacement), message, bootstrapOperation(observation));
+  };
+  const verified = replacement.cause === "Restore" ? [] : newestFirst(replacement.snapshots);
+  const survivor = verified.find(({ isSource }) => isSource)?.ordinal;
+  const [newest, own] = [verified[0], verified.find((snapshot) => snapshot.ordinal === survivor)];
+  if (!newest || !own || compareSnapshots(newest, own) <= 0) return choose(own);
+  if (recovery?.member === undefined) return choose(newest);
+  const newer = podName(cluster.name, newest.ordinal);
+  if (recovery.insteadOf === newer) return choose(own);
+  const message = newerDataMessage(
+    { name: newer, revision: newest.revision },
+    { name: recovery.member, revision: own.revision },
+  );
+  return wait("RecoveryBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
+}
