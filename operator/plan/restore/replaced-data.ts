@@ -9,6 +9,7 @@ export function snapshotFailure(
   { restore, snapshots }: RestoreObservation,
   { status }: EtcdCluster,
 ): JobProblem | undefined {
+  if (!restore.spec.inPlace) return undefined;
   const { restoring, seed, clusterID } = status ?? {};
   const hasBegun = restoring?.restoreUID === restore.metadata.uid;
   // Once the seed's volume is chosen, the cluster keeps each other volume that gets no snapshot.

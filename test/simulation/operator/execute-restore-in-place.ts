@@ -7,13 +7,15 @@ import { type OtherIncarnation, type World, slotAt } from "./world.ts";
  * Applies the status write of an in-place restore step. Each such restore starts a new incarnation of the cluster's
  * data. `cached` is the state that the operator read.
  */
-export function executeRestoreInPlace(world: World, step: InPlaceRestoreStep, cached: World): void {
+export function executeRestoreInPlace(world: World, step: SeedingRecord, cached: World): void {
   switch (step.kind) {
     case "BeginReplacement":
       requestVolumeBackups(world, step.volumes);
       return beginReplacement(world, cached.restore?.incarnation ?? RECOVERED_INCARNATION);
-    case "UseSurvivorVolume":
-      return mustHold(false, "a volume is restored, although its member's backup has its whole log");
+    case "ChooseSource":
+      mustHold(step.ordinal === 0, "the seed moves to another volume, although the first one has a snapshot");
+      world.recorded.restoring &&= { ...world.recorded.restoring, isChosen: true };
+      return;
     case "ForgetSeed":
       return mustHold(false, "a permit is revoked, although the cluster has no partner");
     case "AbandonReplacement":

@@ -163,7 +163,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "ForgetSeed":
       throw new Error("the explorer has no standby");
     case "BeginReplacement":
-    case "UseSurvivorVolume":
+    case "ChooseSource":
     case "AbandonReplacement":
     case "EndReplacement":
       return [
@@ -175,7 +175,6 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "CreateRestoreJob":
     case "MarkFilled":
     case "DeleteRestoreJob":
-    case "RecordArchiveTail":
       return [(world) => fillVolume(world, step, cached.recorded.incarnation)];
     case "LatchSeedStarted":
       return [write(recordSeedStarted)];
@@ -226,7 +225,8 @@ function deleteStatefulSet(world: World, cached: World): boolean {
   return true;
 }
 
-function backUp(world: World, { ordinal, fromVolume }: BackUpSurvivor): boolean {
+function backUp(world: World, { ordinal, purpose }: BackUpSurvivor): boolean {
+  const fromVolume = purpose === "Replacement";
   if (fromVolume && world.recovery?.volumes[ordinal] === "None") setVolumeBackup(world, ordinal, "Pending");
   if (!fromVolume && world.recovery?.backups[ordinal] === "None") setMemberBackup(world, ordinal, "Pending");
   return true;

@@ -29,7 +29,5 @@ export function fillVolume(world: World, step: SeedRestoreStep, incarnation: num
     case "DeleteRestoreJob":
       world.job = undefined;
       return true;
-    case "RecordArchiveTail":
-      throw new Error("a cluster without an archive records no tail");
   }
 }

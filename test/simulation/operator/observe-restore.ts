@@ -1,3 +1,4 @@
+import { observedRecovery } from "./recovery-model.ts";
 import type { SeedRestore } from "../../../operator/plan/cluster/observation.ts";
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
@@ -10,15 +11,29 @@ export function observedSeedRestore({ recorded, job }: World): SeedRestore | und
   return { store: "s", hasStore: true, job: jobOutcome(job, recorded.incarnation) };
 }
 
-/** Returns the state of an in-place restore that is requested or in progress. */
-export function observedReplacement({ recorded, restore, recovery }: World): InPlaceRestore | undefined {
+/** Returns the replacement in progress and the requested restore. The controllers' simulation has the restores that save data. */
+export function observedReplacement({
+  recorded,
+  restore,
+  recovery,
+}: World): Pick<Observation, "replacement" | "restoreRequest"> {
   const isRequested = restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
-  if (!recorded.restoring) return isRequested ? { isRequested } : undefined;
+  const request = isRequested && { restoreRequest: { discardsData: true, snapshots: [] } };
+  if (!recorded.restoring) return { ...request };
+  const { formerIncarnation, isChosen } = recorded.restoring;
   // A later restore is requested only after this one has been abandoned.
   const isAbandoned = recovery
     ? !recovery.isCurrent
     : restore?.isAbandoned !== false || restore.incarnation !== recorded.incarnation;
-  return { isRequested, inProgress: { isAbandoned, canRollBack: recorded.restoring.formerIncarnation !== undefined } };
+  const replacement = {
+    cause: recovery ? "Recovery" : "Restore",
+    isAbandoned,
+    ...(formerIncarnation !== undefined && { formerClusterId: `c${formerIncarnation}` }),
+    ...(isChosen && { ordinal: 0 }),
+    volumes: recovery?.volumes.flatMap((state, ordinal) => (state === "Unwanted" ? [] : [ordinal])) ?? [],
+    snapshots: recovery ? observedRecovery(recovery).snapshots : [],
+  };
+  return { ...request, replacement };
 }
 
 function jobOutcome(job: ModelJob | undefined, incarnation: number): SeedRestore["job"] {

@@ -17,10 +17,9 @@ export type RemovedMemberBehavior = "Tell" | "Crash";
  * state. Processes and members respond with their current state.
  */
 export function observeWorld(world: World, removedBehavior: RemovedMemberBehavior, cached: World = world): Observation {
-  const { hasClusterId, seed, operation, incarnation, restoring } = cached.recorded;
+  const { hasClusterId, seed, operation, incarnation } = cached.recorded;
   const members = listMembers(world, cached);
   const seedRestore = observedSeedRestore(cached);
-  const inPlaceRestore = observedReplacement(cached);
   return {
     nowMs: NOW_MS,
     cluster: {
@@ -30,7 +29,6 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
       desired: cached.desiredSize,
       paused: false,
       hasFinalizer: true,
-      restore: restoring !== undefined && !hasClusterId,
       tls: { mode: "Disabled" },
       ...(cached.hasAutoReplace && { nodeGoneForMs: NOW_MS - LONG_AGO_MS }),
       ...(cached.replacesDamaged && { replacesDamaged: true }),
@@ -80,7 +78,7 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
       name: hasRun ? `x-${String(ordinal)}` : "",
     })),
     ...(seedRestore && { seedRestore }),
-    ...(inPlaceRestore && { inPlaceRestore }),
+    ...observedReplacement(cached),
     ...(cached.recovery && { recovery: observedRecovery(cached.recovery) }),
     objects: observeObjects(cached),
     refusals: world.backedOff.map((key) => ({

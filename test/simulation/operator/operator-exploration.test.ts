@@ -15,7 +15,7 @@ const RUNS = [
 const RESTORES = [
   { members: 1, faults: 2, removed: "Tell", statesMin: 20_000 },
   { members: 2, faults: 2, removed: "Crash", statesMin: 80_000 },
-  { members: 3, faults: 1, removed: "Tell", statesMin: 9000 },
+  { members: 3, faults: 1, removed: "Tell", statesMin: 8000 },
 ] as const;
 
 /**

@@ -110,7 +110,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "TakeClaim":
     case "MarkClaim":
     case "BackUpSurvivor":
-    case "UseSurvivorVolume":
+    case "ChooseSource":
     case "DeleteClaim":
       return `${step.kind} ${step.ordinal}`;
     case "PromoteVolume":
@@ -125,7 +125,6 @@ export function describeDecision({ step, reason }: Decision): string {
     case "CreateRestoreJob":
     case "MarkFilled":
     case "DeleteRestoreJob":
-    case "RecordArchiveTail":
     case "LatchSeedStarted":
     case "ForgetSeed":
     case "LatchCluster":

@@ -198,7 +198,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       const decision = plan(observation);
       const last = observation.claims.findLast(({ ordinal, terminating }) => ordinal > 0 && !terminating);
       const isFilled = observation.claims.some((claim) => claim.isRestored);
-      if (!observation.inPlaceRestore?.inProgress || !isFilled || !last) return decision;
+      if (!observation.replacement || !isFilled || !last) return decision;
       const { ordinal, uid } = last;
       return act({ kind: "DeleteClaim", ordinal, uid }, "RestoringVolume", "freeing disk space", decision.operation);
     },
@@ -210,12 +210,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "assumes that a restore can always be rolled back",
-    plan: (observation) => {
-      const { inPlaceRestore } = observation;
-      if (!inPlaceRestore?.inProgress) return plan(observation);
-      const inProgress = { ...inPlaceRestore.inProgress, canRollBack: true };
-      return plan({ ...observation, inPlaceRestore: { ...inPlaceRestore, inProgress } });
-    },
+    plan: ({ replacement, ...rest }) =>
+      plan({ ...rest, replacement: replacement && { formerClusterId: "c0", ...replacement } }),
     violation: /data are given back, and there are none/,
     members: 1,
     faults: 3,
@@ -240,7 +236,8 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
       const { seedRestore } = observation;
       if (seedRestore?.job.kind !== "Succeeded") return plan(observation);
       const result = { ok: true, command: "restore-fetch", outcome: "Owned" } as const;
-      return plan({ ...observation, seedRestore: { ...seedRestore, job: { kind: "Succeeded", result } } });
+      const job = observation.replacement?.ordinal === undefined ? { kind: "Missing" } : { kind: "Succeeded", result };
+      return plan({ ...observation, seedRestore: { ...seedRestore, job } });
     },
     violation: /a volume without the backup is said to be filled/,
     members: 1,

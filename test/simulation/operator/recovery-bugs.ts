@@ -42,8 +42,8 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "backs up only the named survivor",
-    plan: planWithWrongRecovery(({ backups }) => ({
-      backups: backups.flatMap((backup) => [backup, { ...backup, ordinal: backup.ordinal + 1 }]),
+    plan: planWithWrongRecovery(({ snapshots }) => ({
+      snapshots: snapshots.flatMap((backup) => [backup, { ...backup, ordinal: backup.ordinal + 1 }]),
     })),
     violation: /the backup of 1 is None/,
     members: 5,
@@ -52,7 +52,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "deletes the volume of a stopped member without backing it up",
-    plan: planWithWrongRecovery(() => ({ volumes: [] })),
+    plan: ({ replacement, ...rest }) => plan({ ...rest, replacement: replacement && { ...replacement, volumes: [] } }),
     violation: /the data of volume \d are to go without a backup/,
     members: 3,
     faults: 0,
@@ -91,14 +91,8 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "continues a recovery although the quorum has returned",
-    plan: (observation: Observation) => {
-      const { inPlaceRestore } = observation;
-      if (!inPlaceRestore?.inProgress) return plan(observation);
-      return plan({
-        ...observation,
-        inPlaceRestore: { ...inPlaceRestore, inProgress: { ...inPlaceRestore.inProgress, isAbandoned: false } },
-      });
-    },
+    plan: ({ replacement, ...rest }) =>
+      plan({ ...rest, replacement: replacement && { ...replacement, isAbandoned: false } }),
     violation: /a void recovery is carried out/,
     members: 3,
     faults: 0,
@@ -111,6 +105,8 @@ function planWithWrongRecovery(change: (recovery: Recovery) => Partial<Recovery>
     plan({ ...rest, ...(recovery && { recovery: { ...recovery, ...change(recovery) } }) });
 }
 
-function planWithWrongBackups(change: Partial<SurvivorBackup>): PlantedBug["plan"] {
-  return planWithWrongRecovery(({ backups }) => ({ backups: backups.map((backup) => ({ ...backup, ...change })) }));
+function planWithWrongBackups(change: Partial<MemberSnapshot>): PlantedBug["plan"] {
+  return planWithWrongRecovery(({ snapshots }) => ({
+    snapshots: snapshots.map((backup) => ({ ...backup, ...change })),
+  }));
 }

@@ -34,22 +34,20 @@ export function lostQuorumWorlds(size: number): readonly World[] {
  * Returns the recovery as the operator observes it. Every member is at revision 1, so a stale backup is at revision 0.
  */
 export function observedRecovery({ ordinal: survivor, isCurrent, backups, volumes }: ModelRecovery): Recovery {
-  return {
-    member: `x-${survivor}`,
-    isCurrent,
-    backups: backups.flatMap((state, ordinal) => {
-      if (state === "None") return [];
-      const revision = state === "Stale" ? 0 : 1;
-      const fields = { ordinal, name: `b-${ordinal}`, revision, raftIndex: 1, message: "" };
-      return [{ ...fields, state: state === "Stale" ? "Verified" : state }];
-    }),
-    volumes: volumes.flatMap((state, ordinal): NonNullable<Recovery["volumes"]> => {
-      if (state === "Unwanted") return [];
-      if (state === "None") return [{ ordinal, backup: undefined }];
-      const fields = { ordinal, name: `b-v${ordinal}`, revision: 1, raftIndex: 1, message: "" };
-      return [{ ordinal, backup: { ...fields, state: state === "Ended" ? "Verified" : state } }];
-    }),
+  const snapshot = (ordinal, fromVolume, state) => {
+    const fields = { ordinal, fromVolume, name: `b-${ordinal}`, raftTerm: 1, raftIndex: 1, message: "" };
+    return {
+      ...fields,
+      revision: state === "Stale" ? 0 : 1,
+      state: ["Stale", "Ended"].includes(state) ? "Verified" : state,
+    };
   };
+  const snapshots = [backups, volumes].flatMap((states) =>
+    states.flatMap((state, ordinal) =>
+      ["None", "Unwanted"].includes(state) ? [] : [snapshot(ordinal, states === volumes, state)],
+    ),
+  );
+  return { member: `x-${survivor}`, isCurrent, snapshots };
 }
 
 /** Sets the state of a member's backup. */
@@ -96,7 +94,7 @@ export function nextRecoveryEvent(world: World): ModelEvent | undefined {
   return undefined;
 }
 
-/** Returns the faults of a recovery: the request is withdrawn, or one of its backups fails. */
+/** Returns the faults of a recovery: the request is withdrawn, or the backup of a running member fails. */
 export function recoveryFaults(world: World): readonly ModelEvent[] {
   if (world.recovery?.isCurrent !== true) return [];
   const failures = world.recovery.backups.flatMap((state, ordinal) =>
@@ -104,12 +102,6 @@ export function recoveryFaults(world: World): readonly ModelEvent[] {
       ? [{ label: `backup ${ordinal} fails`, world: setMemberBackup(copyWorld(world), ordinal, "Failed") }]
       : [],
   );
-  const pendingOrdinal = world.recovery.volumes.indexOf("Pending");
-  if (pendingOrdinal >= 0)
-    failures.push({
-      label: `the backup of volume ${pendingOrdinal} fails`,
-      world: setVolumeBackup(copyWorld(world), pendingOrdinal, "Failed"),
-    });
   return [{ label: "the recovery is withdrawn", world: cancelRecovery(copyWorld(world)) }, ...failures];
 }
 

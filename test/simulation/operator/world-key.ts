@@ -37,6 +37,7 @@ export function worldKey(world: World): string {
 function incarnationKey({ recorded, restore, job, appliedIncarnation, slots, otherIncarnations }: World): string {
   const { incarnation, restoring } = recorded;
   let key = `|${incarnation}${appliedIncarnation}${restoring?.formerIncarnation ?? "-"}${restore?.incarnation ?? "-"}${restore?.isAbandoned ? "x" : ""}`;
+  if (restoring?.isChosen) key += "=";
   if (job) key += job.state + job.incarnation;
   for (const { pod, claim } of slots) {
     key += `/${pod?.incarnation ?? "-"}`;

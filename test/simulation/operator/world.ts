@@ -100,7 +100,7 @@ export interface ModelRecovery {
    * The volumes' backups by ordinal, once the recovery has started. Ended means that the backup is verified, or that
    * there is no data to back up.
    */
-  readonly volumes: readonly ("Unwanted" | "None" | "Pending" | "Ended" | "Failed")[];
+  readonly volumes: readonly ("Unwanted" | "None" | "Pending" | "Ended")[];
 }
 
 export interface ModelRestore {
@@ -194,8 +194,8 @@ export interface ModelMember {
 
 export interface ModelStatus {
   incarnation: number;
-  /** The in-place restore in progress, and the incarnation that it can roll back to, if any. */
-  restoring: { readonly formerIncarnation: number | undefined } | undefined;
+  /** The replacement in progress, the incarnation that it can roll back to, and whether the seed's volume is chosen. */
+  restoring: { readonly formerIncarnation: number | undefined; readonly isChosen?: true } | undefined;
   hasClusterId: boolean;
   /** The pod of the seed, which is the member that bootstraps the cluster, and whether that member has started. */
   seed: { podUid: string; started: boolean } | undefined;

@@ -21,8 +21,7 @@ import { awaitMembers } from "../steady-state.ts";
 
 /**
  * Plans a takeover. This cluster's members join a running etcd (the source), run beside its members, and then either
- * replace them or leave again. Leaving again is called giving back. This rule overrides the other rules about pods and
- * members, so maintenance, rollouts and restores wait until the takeover ends.
+ * replace them or leave again. Leaving again is called giving back. Maintenance, rollouts and restores wait until the takeover ends.
  */
 export function takeOver(observation: Observation, request: TakeOver): Decision {
   const { cluster, members } = observation;

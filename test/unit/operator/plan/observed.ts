@@ -26,7 +26,6 @@ export function observed(size: number, { cluster, ...overrides }: ObservationOve
       desired: size,
       paused: false,
       hasFinalizer: true,
-      restore: false,
       tls: { mode: "Disabled" },
       ...cluster,
     },
@@ -99,4 +98,40 @@ export function learnerAt(ordinal: number, id = `m${ordinal}`): Member {
 
 export function claim(ordinal: number, overrides: Partial<Claim> = {}): Claim {
   return { ordinal, uid: `c${ordinal}`, terminating: false, isOwned: true, ...overrides };
+}
+
+/** Returns the part of an observation that says that a restore in place has begun, and has chosen its volume. */
+export function replacing(fields = {}) {
+  return {
+    replacement: {
+      cause: "Restore",
+      isAbandoned: false,
+      formerClusterId: "c1",
+      ordinal: fields.promotion?.ordinal ?? 0,
+      volumes: [],
+      snapshots: [],
+      ...fields,
+    },
+  };
+}
+
+/** Returns the part of an observation that says that a restore in place is requested, by default without a snapshot. */
+export function restoreRequested(fields = {}) {
+  return { restoreRequest: { discardsData: true, snapshots: [], ...fields } };
+}
+
+/** Returns a verified snapshot of a volume. */
+export function snapshot(ordinal, fields = {}) {
+  return {
+    name: `v${ordinal}`,
+    ordinal,
+    fromVolume: true,
+    state: "Verified",
+    clusterId: "c1",
+    revision: 7,
+    raftTerm: 2,
+    raftIndex: 10,
+    message: "why",
+    ...fields,
+  };
 }

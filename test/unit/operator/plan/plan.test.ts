@@ -160,7 +160,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
     [
       [
         "grants the seed permit to the first pod of a restored cluster",
-        observed(1, { recorded: {}, members: undefined, pods: [waiting(0, "Empty")], cluster: { restore: true } }),
+        observed(1, {
+          recorded: {},
+          members: undefined,
+          pods: [waiting(0, "Empty")],
+          claims: [claim(0, { isRestored: true })],
+          seedRestore: { job: { kind: "Missing" } },
+        }),
         "GrantSeed x-0",
       ],
       [

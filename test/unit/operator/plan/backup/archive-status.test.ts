@@ -99,14 +99,11 @@ describe("a report from the archiver", () => {
   const history = { lastGap: "a gap", previous: { clusterID: "older", revision: 3 } };
   const old = { clusterID: "c0", revision: 40, ...history };
   test.each([
-    ["of the same cluster", { clusterID: "c1", revision: 40, ...history }, undefined, history],
-    ["after a restore", old, undefined, endingAt(40)],
-    ["after a restore that appended writes", old, { clusterID: "c0", revision: 45 }, endingAt(45)],
-    ["after a restore that appended nothing new", old, { clusterID: "c0", revision: 39 }, endingAt(40)],
-    ["after an append to another archive", old, { clusterID: "older", revision: 45 }, endingAt(40)],
-    ["after a cluster without an archive", { clusterID: "c0" }, undefined, endingAt(undefined)],
-  ])("keeps what only the status knows: %s", (_, archive, appended, kept) => {
-    const observed = observedSchedule({ status: { archive }, appended });
+    ["of the same cluster", { clusterID: "c1", revision: 40, ...history }, history],
+    ["after a restore", old, endingAt(40)],
+    ["after a cluster without an archive", { clusterID: "c0" }, endingAt(undefined)],
+  ])("keeps what only the status knows: %s", (_, archive, kept) => {
+    const observed = observedSchedule({ status: { archive } });
     expect(archiveStatus(observed, reporting()).archive).toEqual({ ...WINDOW, ...kept, lagSeconds: 0 });
   });
 

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { quorumLostAt } from "../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { clusterConditions } from "../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../operator/plan/plan.ts";
-import { NOW_MS, observed, pod, running, unreachable, waiting } from "../observed.ts";
+import { NOW_MS, observed, pod, running, unreachable, waiting, restoreRequested } from "../observed.ts";
 
 const cutOff = (ordinal, overrides = {}) => unreachable(ordinal, { ready: true, ...overrides });
 const leaderless = (ordinal, ready) =>
@@ -75,14 +75,14 @@ test.each([
 });
 
 test("a requested recovery does not begin while the silent members are ready", () => {
-  const recovery = { member: "x-0", isCurrent: true, backups: [] };
+  const recovery = { member: "x-0", isCurrent: true, snapshots: [] };
   const begin = (other) => plan(withoutList([leaderless(0, false), other(1), other(2)], { recovery })).step.kind;
   expect([begin(cutOff), begin(unreachable)]).toEqual(["Wait", "BackUpSurvivor"]);
 });
 
 test("an operator that is cut off stops no pod for an in-place restore", () => {
   const pods = [0, 1, 2].map((ordinal) => cutOff(ordinal));
-  expect(plan(withoutList(pods, { inPlaceRestore: { isRequested: true } }))).toMatchObject({
+  expect(plan(withoutList(pods, restoreRequested()))).toMatchObject({
     reason: "RestoreBlocked",
     message: expect.stringContaining("the operator cannot reach x-0"),
   });

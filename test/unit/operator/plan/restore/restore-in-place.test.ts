@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { snapshot } from "../observed.ts";
 import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-place.ts";
 import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
 import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
@@ -26,7 +27,7 @@ function observation(hasQuorum: boolean): RestoreObservation {
     completedRestores: [],
     verifyJob: { kind: "Missing" },
     fetch: { kind: "NotBegun" },
-    archives: [],
+    snapshots: [],
   };
 }
 
@@ -37,20 +38,6 @@ test("a surviving member's snapshot is not restored if the quorum has returned",
     reason: "QuorumReturned",
     message: expect.stringContaining("nothing was changed") as string,
   });
-});
-
-test.each([
-  ["no archive", [], undefined],
-  ["all revisions", [{ clusterID: "old", revision: 70 }], "The archive has the previous data up to revision 70"],
-  [
-    "some revisions",
-    [{ clusterID: "c1", revision: 1e9, previous: { clusterID: "old", revision: 60 } }],
-    "The archive has the previous data up to revision 60, and lacks revisions 61 to 70",
-  ],
-  ["nothing", [{ clusterID: "old" }], "The archive cannot restore the previous data"],
-])("a restore reports how much of the previous data is archived: %s", (_name, archives, text) => {
-  const restore = { status: { snapshot: { revision: 50 } } };
-  expect(previousDataText({ ...observation(true), restore, archives }, 1_000_000_070)).toBe(text);
 });
 
 test.each([
@@ -103,43 +90,45 @@ test.each([
   expect(step).toMatchObject({ kind, message: expect.stringMatching(message) });
 });
 
-const COMPLETE = { store: "s", outcome: "Complete", revision: 70 };
-const COMPACTED = { store: "t", outcome: "Compacted", revision: 69, message: "it is compacted" };
-const NO_BACKUP = { store: "u", outcome: "NoBackup", message: "it has no backup" };
-
-function afterAppending(archives, restoreUID = "uid-of-r") {
+test("the snapshot of a cluster that has been replaced is restored beside a quorum", () => {
   const base = observation(true);
-  const restore = { ...base.restore, status: { snapshot: { revision: 50 } } };
-  return { ...base, restore, cluster: { ...base.cluster, status: { archiveTail: { restoreUID, archives } } } };
-}
-
-test.each([
-  [[COMPLETE, { store: "t" }], "True", "Complete", /all acknowledged writes/, /up to revision 70$/],
-  [[COMPACTED], "False", "Compacted", /Store t .* compacted$/, /69, and lacks revisions 70 to 70. .* t .* compacted$/],
-  [
-    [COMPLETE, NO_BACKUP, COMPACTED],
-    "False",
-    "NoBackup",
-    /^The archive in \w+ u .* no backup. .* t /,
-    /revision 70. .* u .* t /,
-  ],
-  [[NO_BACKUP], "False", "NoBackup", /no backup$/, /^The archive cannot restore the previous data. /],
-])("a restore says which archives may lack the last writes (%#)", (archives, status, reason, message, note) => {
-  expect(previousDataCondition(afterAppending(archives))).toEqual({
-    type: "PreviousDataArchived",
-    status,
-    reason,
-    message: expect.stringMatching(message),
+  const status = { ...base.restore.status, snapshot: { ...base.restore.status.snapshot, clusterID: "c0" } };
+  expect(restoreInPlace({ ...base, restore: { ...base.restore, status } })).toMatchObject({
+    kind: "Wait",
+    reason: "Stopping",
   });
-  expect(previousDataText(afterAppending(archives), 1_000_000_070)).toMatch(note);
 });
 
+const NOT_SAVED = {
+  kind: "Fail",
+  reason: "ReplacedDataNotSaved",
+  message: expect.stringMatching(/storeRef, .*discard: true. EtcdBackup v0 failed: why/),
+};
+
 test.each([
-  ["has appended to none", observation(true)],
-  ["has not finished with any", afterAppending([{ store: "s" }])],
-  ["finds only the record of an earlier restore", afterAppending([COMPLETE], "earlier")],
-])("a restore says nothing about the archives if it %s", (_, observed) => {
-  expect([previousDataCondition(observed), previousDataText(observed)]).toEqual([undefined, undefined]);
+  [
+    "waits for the backup of a running member",
+    { fromVolume: false, state: "Pending" },
+    undefined,
+    { kind: "Wait", reason: "SavingData" },
+  ],
+  ["fails with that backup", { fromVolume: false, state: "Failed" }, undefined, NOT_SAVED],
+  ["fails with that of the volume that it would overwrite", { state: "Failed" }, {}, NOT_SAVED],
+  ["goes on beside an unreadable volume", { state: "Unreadable" }, {}, { kind: "Wait" }],
+  ["goes on once it has a volume", { state: "Failed" }, { ordinal: 1 }, { kind: "Wait" }],
+  ["goes on if it cannot roll back", { state: "Failed" }, { formerClusterID: undefined }, { kind: "Wait" }],
+])("a restore %s", (_, fields, restoring, step) => {
+  const base = observation(false);
+  const restoreUID = base.restore.metadata.uid;
+  const status = restoring
+    ? {
+        life: incarnationAfterRestore(base.cluster.metadata.uid, restoreUID),
+        restoring: { restoreUID, formerClusterID: "c1", ...restoring },
+      }
+    : { clusterID: "c1", members: [{ name: "x-0", phase: "Running" }] };
+  expect(
+    restoreInPlace({ ...base, snapshots: [snapshot(0, fields)], cluster: { ...base.cluster, status } }),
+  ).toMatchObject(step);
 });
 
 test.each([
@@ -183,14 +172,15 @@ test.each([
 });
 
 /** Returns the step of a restore whose new cluster has all its members. */
-function stepWhenRestored(completedRestores, archives) {
-  const base = afterAppending(archives);
+function stepWhenRestored(completedRestores, replacedData) {
+  const base = observation(true);
   const { metadata, spec } = base.cluster;
   const status = {
     ...base.cluster.status,
     life: incarnationAfterRestore(metadata.uid, base.restore.metadata.uid),
     observedGeneration: metadata.generation,
     clusterID: "c2",
+    replacedData,
     voters: spec.replicas,
     readyReplicas: spec.replicas,
     conditions: [{ type: "Available", status: "True" }],
@@ -199,14 +189,17 @@ function stepWhenRestored(completedRestores, archives) {
 }
 
 test("a restore completes only once the PVCs record it, so that it cannot run again", () => {
-  expect(stepWhenRestored(["earlier"], [])).toMatchObject({ kind: "Wait", phase: "Joining" });
-  expect(stepWhenRestored(["earlier", "r"], [])).toStrictEqual({ kind: "Complete", clusterUid: "uid-of-x" });
+  expect(stepWhenRestored(["earlier"])).toMatchObject({ kind: "Wait", phase: "Joining" });
+  expect(stepWhenRestored(["earlier", "r"], { restoreUID: "earlier" })).toStrictEqual({
+    kind: "Complete",
+    clusterUid: "uid-of-x",
+  });
 });
 
-test("a completed restore reports what the archives have of the previous data", () => {
-  expect(stepWhenRestored(["r"], [COMPLETE])).toMatchObject({
+test("a completed restore says where the replaced data is", () => {
+  expect(stepWhenRestored(["r"], { restoreUID: "uid-of-r", backup: "b", revision: 70 })).toMatchObject({
     kind: "Complete",
-    note: "The archive has the previous data up to revision 70",
-    archived: { type: "PreviousDataArchived", status: "True" },
+    note: "EtcdBackup b has the replaced data, up to revision 70",
+    replacedData: { backup: "b", revision: 70 },
   });
 });

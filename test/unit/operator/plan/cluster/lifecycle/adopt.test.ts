@@ -1,6 +1,11 @@
 import { expect, test } from "vitest";
-import { adopt as planAdoption, adoptObjects } from "../../../../../../operator/plan/cluster/lifecycle/adopt.ts";
+import {
+  adopt as planAdoption,
+  adoptObjects,
+  finishAdoption,
+} from "../../../../../../operator/plan/cluster/lifecycle/adopt.ts";
 import type { Claim, Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
+import { modeOf } from "../../../../../../operator/plan/cluster/mode.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { PlanRunner } from "../../../../../simulation/operator/plan-runner.ts";
 import { adoptionWorld, slotAt } from "../../../../../simulation/operator/world.ts";
@@ -202,7 +207,7 @@ test.each([
 ])("relabels a retained claim only once its member has resumed: the member %s", (_, last, kind) => {
   const claims = [claim(0), claim(1), retainedClaim(2)];
   const observation = observed(3, { cluster: { adopt: "former" }, pods: [pod(0), pod(1), last], claims });
-  expect(planAdoption(observation)?.step.kind).toBe(kind);
+  expect(finishAdoption(observation)?.step.kind).toBe(kind);
 });
 
 test("an outage after the adoption is a lost quorum, even if the spec still asks to adopt", () => {
@@ -217,14 +222,14 @@ test("a pod that still runs for the former EtcdCluster does not end the adoption
 });
 
 test.each([
-  ["hold up a new cluster", {}, "ForeignVolume"],
-  ["do not hold up a cluster that has run", { recorded: { clusterId: "c1" } }, undefined],
-  ["do not hold up a bootstrap that has begun", { recorded: { seed: { started: true } } }, undefined],
-  ["do not hold up a restore that has begun", { seedRestore: { job: { kind: "Running" } } }, undefined],
-  ["hold up nothing once they are being deleted", { claims: [{ ...retainedClaim(1), terminating: true }] }, undefined],
-])("retained claims that the spec does not adopt %s", (_, overrides, reason) => {
+  ["hold up a new cluster", {}, "Adopting"],
+  ["do not hold up a cluster that has run", { recorded: { clusterId: "c1" } }, "Member"],
+  ["do not hold up a bootstrap that has begun", { recorded: { seed: { started: true } } }, "Seeding"],
+  ["do not hold up a restore that has begun", { seedRestore: { job: { kind: "Running" } } }, "Seeding"],
+  ["hold up nothing once they are being deleted", { claims: [{ ...retainedClaim(1), terminating: true }] }, "Seeding"],
+])("retained claims that the spec does not adopt %s", (_, overrides, mode) => {
   const observation = adoptingCluster({ cluster: { adopt: undefined }, pods: [], claims: RETAINED, ...overrides });
-  expect(planAdoption(observation)?.reason).toBe(reason);
+  expect(modeOf(observation).kind).toBe(mode);
 });
 
 test.each([
@@ -242,7 +247,7 @@ test.each([
   ["the spec does not ask for it, even if the claim has this cluster's label", undefined, {}, false],
 ])("whether a former member may resume if %s", (_, adopt, overrides, isPermitted) => {
   const pods = [{ ...podOnRetainedVolume(0), ...overrides }];
-  const decision = planAdoption(adoptingCluster({ cluster: { adopt }, pods, claims: [claim(0)] }));
+  const decision = plan(adoptingCluster({ cluster: { adopt }, pods, claims: [claim(0)] }));
   expect(decision?.step.kind === "GrantAdopt").toBe(isPermitted);
 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { DeletionBackup, Observation } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, NOW_MS, observed, pod } from "../../observed.ts";
+import { claim, NOW_MS, observed, pod, replacing } from "../../observed.ts";
 
 const MINUTE_MS = 60_000;
 
@@ -117,7 +117,7 @@ test.each<[string, readonly DeletionBackup[], Case, string]>([
   [
     "keeps the claims while a restore is in progress",
     [],
-    { overrides: { inPlaceRestore: { isRequested: false, inProgress: { isAbandoned: false, canRollBack: true } } } },
+    { overrides: replacing({ isAbandoned: false }) },
     "keep the claims",
   ],
 ])("%s", (_name, backups, testCase, expected) => {

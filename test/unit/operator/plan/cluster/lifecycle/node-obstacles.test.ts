@@ -6,11 +6,11 @@ import {
 } from "../../../../../../operator/plan/cluster/lifecycle/node-obstacles.ts";
 import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { NOW_MS, claim, observed, pod, unreachable } from "../../observed.ts";
+import { NOW_MS, claim, observed, pod, unreachable, replacing, restoreRequested } from "../../observed.ts";
 
 const node = (state, isCordoned = false) => ({ name: "n", state, isCordoned });
 const LONG_AGO = { sinceMs: NOW_MS - 200_000, unresponsiveSinceMs: NOW_MS - 200_000 };
-const requested = (overrides) => observed(3, { inPlaceRestore: { isRequested: true }, ...overrides });
+const requested = (overrides) => observed(3, { ...restoreRequested(), ...overrides });
 const withLast = (overrides) => ({ pods: [pod(0), pod(1), unreachable(2, overrides)] });
 const withSeedOn = (seedNode) => ({ claims: [claim(0, { node: seedNode }), claim(1), claim(2)] });
 
@@ -39,7 +39,7 @@ test.each([
 /** Returns a restore that has stopped every pod but x-2, whose node has died. */
 function stopped(isAbandoned, state, job = "Missing", recorded = {}) {
   return observed(3, {
-    inPlaceRestore: { isRequested: false, inProgress: { isAbandoned, canRollBack: true } },
+    ...replacing({ isAbandoned }),
     seedRestore: { store: "s", hasStore: true, job: { kind: job } },
     statefulSet: { replicas: 0, templateObserved: true },
     pods: [unreachable(2, { node: node(state), terminating: true, isForFormerData: true, ...LONG_AGO })],
@@ -102,7 +102,7 @@ test.each([
   ["is stuck, and has the volume that a failover promotes", STUCK, { ordinal: 2 }, 1],
   ["is stuck, and a failover promotes another volume", STUCK, { ordinal: 0 }, 0],
 ])("a replacement of the data counts the obstacles from a pod that %s", (_name, fields, promotion, count) => {
-  const observation = observed(3, { inPlaceRestore: { inProgress: { promotion } }, ...withLast(fields) });
+  const observation = observed(3, { ...replacing({ promotion }), ...withLast(fields) });
   expect(obstaclesAfterStop(observation)).toHaveLength(count);
 });
 

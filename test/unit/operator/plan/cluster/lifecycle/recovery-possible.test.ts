@@ -7,7 +7,7 @@ import {
   recoveryPossible,
   withSurvivors,
 } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { NOW_MS, claim, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+import { NOW_MS, claim, observed, pod, running, unreachable, waiting, replacing } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE } from "../partner/sites.ts";
 
 const QUORUM_LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" };
@@ -147,13 +147,14 @@ const STOPPED = { statefulSet: { replicas: 0, templateObserved: true } };
 const DELETED = { deletion: { policy: "Retain", startedMs: NOW_MS, volumeBackups: [] } };
 
 test.each([
-  ["have failed", {}, "QuorumLost", true],
-  ["were stopped for a deletion", { ...STOPPED, cluster: DELETED }, "Deleting", false],
-  ["are about to hibernate", { cluster: { desired: 0 } }, "Hibernating", false],
-  ["are resuming", {}, "Resuming", false],
-])("an outage begins only if the members are expected to serve: they %s", (_, overrides, reason, isOutage) => {
+  ["have failed", {}, true],
+  ["were stopped for a deletion", { ...STOPPED, cluster: DELETED }, false],
+  ["are about to hibernate", { cluster: { desired: 0 } }, false],
+  ["are about to resume", STOPPED, false],
+  ["are resuming", { recorded: { clusterId: "c1", operation: { type: "Resume", startedMs: NOW_MS } } }, false],
+])("an outage begins only if the members are expected to serve: they %s", (_, overrides, isOutage) => {
   const observation = observed(3, { members: undefined, pods: [], ...overrides });
-  expect(quorumLostAt(observation, { ...QUORUM_LOST, reason }) !== undefined).toBe(isOutage);
+  expect(quorumLostAt(observation) !== undefined).toBe(isOutage);
 });
 
 test.each([
@@ -166,8 +167,8 @@ test.each([
     pods: [],
     partner: partner("Primary", partnerPods),
     recorded: { clusterId: "c1", quorumLostAt: LOST_AT, seed: { started } },
-    recovery: { member: "x-0", isCurrent: true, backups: [] },
-    inPlaceRestore: { inProgress: { kind: "Recovery", canRollBack: true } },
+    recovery: { member: "x-0", isCurrent: true, snapshots: [] },
+    ...replacing({ cause: "Recovery" }),
   });
   expect(quorumLostAt(observation, QUORUM_LOST)).toBe(lostAt);
 });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { disarmFormerAlarm } from "../../../../../../operator/plan/cluster/membership/corrupt-alarms.ts";
 import { wait } from "../../../../../../operator/plan/cluster/make-decision.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { observed, pod, running, voter } from "../../observed.ts";
+import { observed, pod, running, voter, replacing } from "../../observed.ts";
 
 /** A cluster whose only member has the ID 10, and fails its health check with this error. */
 function alarmed(error, overrides = {}) {
@@ -10,7 +10,7 @@ function alarmed(error, overrides = {}) {
   return observed(1, { pods: [pod(0, { process, ready: false })], members: [voter(0, "a")], ...overrides });
 }
 
-const RESTORING = { inPlaceRestore: { inProgress: {} } };
+const RESTORING = replacing();
 const partner = (role) => ({ partner: { role, pods: [{ memberId: "b" }] } });
 
 test("a cluster without a healthy member disarms the alarm of a former one", () => {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, NOW_MS, observed, pod, unreachable } from "../../observed.ts";
 
 const ROLLOUT = { type: "Rollout", phase: "DeletePod", target: "x-0", podUid: "old", startedMs: NOW_MS, attempt: 1 };
@@ -14,14 +15,12 @@ test.each([
 ])("without a quorum, an outdated pod restarts only if it is known to be down: %s", (_, fields, operation, kind) => {
   const pods = [{ ...unreachable(0, { upToDate: false }), ...fields }];
   const recorded = { clusterId: "c1", operation };
-  expect(quorumLost(observed(1, { members: undefined, pods, recorded })).step.kind).toBe(kind);
+  expect(plan(observed(1, { members: undefined, pods, recorded })).step.kind).toBe(kind);
 });
 
 test("the user is advised to restart only the outdated pods that are not ready", () => {
   const pods = [pod(0, { upToDate: false, terminating: true }), unreachable(1, { upToDate: false }), unreachable(2)];
-  expect(quorumLost(observed(3, { pods })).message.match(/kubectl delete pod x-\d/g)).toEqual([
-    "kubectl delete pod x-1",
-  ]);
+  expect(plan(observed(3, { pods })).message.match(/kubectl delete pod x-\d/g)).toEqual(["kubectl delete pod x-1"]);
 });
 
 test.each([
@@ -29,7 +28,7 @@ test.each([
   ["Rollout", "Rollout"],
 ])("when stopped members start again, the operation %s continues as %s", (type, expected) => {
   const recorded = { clusterId: "c1", operation: { ...ROLLOUT, type } };
-  expect(quorumLost(observed(3, { ...STOPPED, recorded })).operation.type).toBe(expected);
+  expect(plan(observed(3, { ...STOPPED, recorded })).operation.type).toBe(expected);
 });
 
 test.each([
@@ -38,7 +37,7 @@ test.each([
   ["no known cluster", undefined, undefined, 1],
 ])("a claim of another owner gets a pod only in its adoption: it is from %s", (_, adopt, formerUid, replicas) => {
   const claims = [claim(0), claim(2, { isOwned: false, formerUid })];
-  expect(quorumLost(observed(1, { ...STOPPED, cluster: { adopt }, claims })).step).toEqual({
+  expect(plan(observed(1, { ...STOPPED, cluster: { adopt }, claims })).step).toEqual({
     kind: "ScaleStatefulSet",
     replicas,
   });

@@ -66,8 +66,8 @@ describe("a new site", () => {
     ["an empty partner", [{ ...empty, ordinal: 0 }]],
   ])("first starts its pods beside %s, unless it is hibernated", (_, pods) => {
     const bare = { members: [], pods: [], claims: [], statefulSet: undefined };
-    expect(followPartner(awaiting(pods, bare)).step).toEqual({ kind: "ScaleStatefulSet", replicas: 1 });
-    expect(followPartner(awaiting(pods, { ...bare, cluster: { desired: 0 } }))).toBeUndefined();
+    expect(plan(awaiting(pods, bare)).step).toEqual({ kind: "ScaleStatefulSet", replicas: 1 });
+    expect(plan(awaiting(pods, { ...bare, cluster: { desired: 0 } })).reason).toBe("Hibernated");
   });
 
   test("speaks of two new sites only if the partner has an empty volume", () => {
@@ -130,7 +130,6 @@ test.each([
   ["waits during a switchover", PRIMARY, { role: "Switching", ...MISPLACED }, {}, "SwitchingOver"],
   ["removes a member of the other role", PRIMARY, MISPLACED, {}, "ReplacingMember"],
   ["removes none without a member list", PRIMARY, MISPLACED, { members: undefined }, undefined],
-  ["removes none without a cluster", PRIMARY, MISPLACED, { recorded: {} }, undefined],
   ["keeps its volumes if its primary has dropped it", CLOSED, {}, {}, "StandbyBlocked"],
   ["may hibernate all the same", CLOSED, {}, { cluster: { desired: 0 } }, undefined],
   ["needs no admission as the primary", CLOSED, { role: "Primary" }, {}, undefined],

@@ -1,5 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { dropStandby, leaveBeforeDeletion } from "../../../../../../operator/plan/cluster/partner/leave-partner.ts";
+import {
+  dropStandby,
+  isDeleting,
+  leaveBeforeDeletion,
+  reportHeldDeletion,
+} from "../../../../../../operator/plan/cluster/partner/leave-partner.ts";
 import { NOW_MS, observed } from "../../observed.ts";
 import { partner, partnerPod } from "./sites.ts";
 
@@ -19,12 +24,9 @@ test("a primary removes its standby's members once the spec has lost the partner
 /** Plans the deletion of a site. The rules of a cluster that is not being deleted choose the step `living`. */
 function deleted(role, { deletion = {}, pods = STANDBY, fields = {}, living = "None", ...overrides }) {
   const cluster = { deletion: { startedMs: NOW_MS, ...deletion } };
-  const planLiving = (seen) => ({
-    step: { kind: seen.cluster.deletion ? "Delete" : living },
-    reason: "Living",
-    message: "",
-  });
-  return leaveBeforeDeletion(observed(1, { cluster, partner: partner(role, pods, fields), ...overrides }), planLiving);
+  const observation = observed(1, { cluster, partner: partner(role, pods, fields), ...overrides });
+  if (isDeleting(observation)) return leaveBeforeDeletion(observation);
+  return reportHeldDeletion(observation, { step: { kind: living }, reason: "Living", message: "" });
 }
 
 test.each([

@@ -7,14 +7,14 @@ const pass = (state, fields = {}) => ({ verification: { request: `c1/${NOW_MS}`,
 const FAILED = pass("Failed", { error: "EIO" });
 const DAMAGED = { damage: [{ file: "f", reason: "r" }] };
 
-/** The members x-0 and x-2 report `first` and `second`, and x-1 has the old copy. The other rules give `reason`. */
-function decide(first, second, { reason = "AsWanted", ...overrides } = {}) {
+/** The members x-0 and x-2 report `first` and `second`, and x-1 has the old copy. The other rules give the step `kind`. */
+function decide(first, second, { kind = "None", ...overrides } = {}) {
   const pods = Object.entries({ 0: first, 2: second }).map(([ordinal, report]) =>
     pod(Number(ordinal), { process: running(Number(ordinal), { damage: [], ...report }) }),
   );
   const recorded = { clusterId: "c1", oldCopyUid: "c1", operation };
   const observation = observed(3, { pods, members: [voter(0), voter(2)], recorded, ...overrides });
-  return keepOldCopy(observation, { step: { kind: "Other" }, reason });
+  return keepOldCopy(observation, { step: { kind } });
 }
 
 test.each([
@@ -26,7 +26,7 @@ test.each([
   ],
   ["one clean pass releases the old copy", FAILED, pass("Clean"), { kind: "DeleteClaim", ordinal: 1, uid: "c1" }],
 ])("%s, without a change to the operation in progress", (_, first, second, step) => {
-  const decision = decide(first, second, { reason: "ScalingUp" });
+  const decision = decide(first, second, { kind: "Other" });
   expect([decision.step, decision.operation]).toEqual([step, operation]);
 });
 
@@ -41,22 +41,22 @@ test.each([
   ],
 ])("the old copy stays while %s, and delays no other work", (_, first, second, overrides) => {
   expect(decide(first, second, overrides)).toMatchObject({ step: { kind: "Wait" }, reason: "VerifyingData" });
-  expect(decide(first, second, { ...overrides, reason: "ScalingUp" }).step.kind).toBe("Other");
+  expect(decide(first, second, { ...overrides, kind: "Other" }).step.kind).toBe("Other");
 });
 
 test.each([
   ["a pass has failed", FAILED, {}, /but EIO: keep a copy.*data-x-1/],
   ["a member is damaged, even beside a clean one", pass("Clean"), DAMAGED, /found damage: keep a copy.*data-x-1/],
 ])("the old copy stays for a salvage if %s", (_, first, second, message) => {
-  for (const reason of ["AsWanted", "MembershipBlocked"])
-    expect(decide(first, second, { reason })).toMatchObject({
-      step: { kind: "Wait" },
-      reason: "MembershipBlocked",
-      message: expect.stringMatching(message),
-    });
-  expect(decide(first, second, { reason: "ReplacingMember" }).step.kind).toBe("Other");
+  expect(decide(first, second)).toMatchObject({
+    step: { kind: "Wait" },
+    reason: "MembershipBlocked",
+    message: expect.stringMatching(message),
+  });
+  expect(decide(first, second, { kind: "Other" }).step.kind).toBe("Other");
 });
 
-test("the old copy stays during a restore", () => {
-  expect(decide(pass("Clean"), {}, { inPlaceRestore: { inProgress: {} } }).step.kind).toBe("Other");
+test("the salvage is advised in place of a wait, if no member could send its data to another", () => {
+  expect(decide(DAMAGED, DAMAGED, { kind: "Wait" }).message).toMatch(/keep a copy.*data-x-1/);
+  expect(decide(pass("Clean"), DAMAGED, { kind: "Wait" }).message).toBeUndefined();
 });

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { plan } from "../../../../../../operator/plan/plan.ts";
 import { partnerStatus } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
 import { NOW_MS, observed, unreachable } from "../../observed.ts";
@@ -52,7 +53,7 @@ test.each([
   ["it is not resuming", unreachable(1), "ScaleUp", "PartnerUnreachable"],
 ])("a standby without a quorum blames its primary unless it is just starting: %s", (_, second, type, reason) => {
   const recorded = { clusterId: "c1", operation: { type, target: "x", startedMs: NOW_MS } };
-  expect(quorumLost(failingOver([unreachable(0), second], { recorded }))).toMatchObject({
+  expect(plan(failingOver([unreachable(0), second], { recorded, recovery: undefined }))).toMatchObject({
     step: { kind: "Wait" },
     reason,
   });
@@ -70,6 +71,6 @@ test("a standby that sees no member of its primary reports no lag", () => {
 test.each([
   ["stays during an in-place restore, which may be rolled back", { inProgress: { kind: "Restore" } }, { name: "y" }],
   ["goes otherwise", undefined, undefined],
-])("the status of a partner that is gone %s", (_, inPlaceRestore, status) => {
-  expect(partnerStatus(observed(1, { inPlaceRestore }), { name: "y" }, false)).toEqual(status);
+])("the status of a partner that is gone %s", (_, replacement, status) => {
+  expect(partnerStatus(observed(1, { replacement }), { name: "y" }, false)).toEqual(status);
 });

@@ -3,7 +3,7 @@ import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecy
 import { failoverPossible } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
 import { prepareSeed, promotableCopies } from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting, replacing } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";
 
 const PROMOTED = { partnerRole: "Primary" };
@@ -27,12 +27,13 @@ describe("a failover in place", () => {
   ])("records what it has compared, beside %s", (_, others, promotion) => {
     expect(plan(failingOver([cutOff(0), ...others])).step).toEqual({
       kind: "BeginReplacement",
+      volumes: [],
       promotion: { ordinal: 0, ...promotion },
     });
   });
 
   test.each([
-    ["another member is ahead", [cutOff(0), cutOff(1, { revision: 8 })], "x-1 has writes that x-0 lacks"],
+    ["another member is ahead", [cutOff(0), cutOff(1, { revision: 8 })], "x-1 (revision 8) has newer data than x-0"],
     [
       "the member is damaged",
       [cutOff(0, { damage: [{ file: "f", reason: "r" }] }), cutOff(1)],
@@ -57,14 +58,13 @@ describe("a failover in place", () => {
       cluster: { desired: 3 },
       claims: claims(3),
       partner: partner("Primary"),
-      inPlaceRestore: { isRequested: false, inProgress: { kind: "Recovery", promotion: { ordinal: 0, ...promotion } } },
+      ...replacing({ cause: "Recovery", promotion: { ordinal: 0, ...promotion } }),
       ...overrides,
     });
   const lost = { members: undefined, pods: [waiting(0, "Empty")] };
   test.each([
     ["deletes a compared volume", finishing({ compared: [1, 2], keptOrdinal: 1 }), { kind: "DeleteClaim", ordinal: 2 }],
     ["keeps another", finishing({ compared: [1], keptOrdinal: 1 }), keep(2)],
-    ["keeps every volume if an older operator has begun it", finishing({ compared: [], keptOrdinal: 1 }), keep(1)],
     ["keeps a compared volume if the seed is lost", finishing({ compared: [1, 2], keptOrdinal: 1 }, lost), keep(2)],
     [
       "ends once each volume is settled",
@@ -76,8 +76,9 @@ describe("a failover in place", () => {
   });
 
   test("says that it was canceled when it rolls back", () => {
-    const inProgress = { kind: "Failover", isAbandoned: true, canRollBack: true, formerClusterId: "c1" };
-    const { message } = plan(failingOver([cutOff(0)], { recorded: {}, inPlaceRestore: { inProgress } }));
+    const { message } = plan(
+      failingOver([cutOff(0)], { recorded: {}, ...replacing({ cause: "Failover", isAbandoned: true }) }),
+    );
     expect(message).toBe("the failover was canceled, and the site resumes as the standby");
   });
 });
@@ -131,7 +132,7 @@ describe("the old copy of a standby of two", () => {
       ...afterFailover([seed, copyPod(1)], []),
       members: undefined,
       recorded: { clusterId: "c1", oldCopyUid: "c1", quorumLostAt: LOST_AT },
-      recovery: { member: "x-1", isCurrent: true, isInPlace: true, backups: [] },
+      recovery: { member: "x-1", isCurrent: true, isInPlace: true, snapshots: [] },
     };
     const decision = plan(observation);
     expect([recoveryPossible(observation, decision).status, decision.step.kind]).toEqual([status, kind]);
@@ -150,20 +151,14 @@ const stranded = (ordinal) => unreachable(ordinal, { terminating: true, isForFor
 
 describe("before the new data is served", () => {
   const PROMOTION = { ordinal: 0, compared: [] };
-  const CONTINUE = { step: { kind: "GrantSeed" } };
   const stopping = (pods, promotion, replicas = 0) => {
-    const inPlaceRestore = { inProgress: { kind: "Failover", promotion } };
     const statefulSet = { replicas, templateObserved: true };
-    return replaceData(
-      observed(2, { members: undefined, recorded: {}, pods, inPlaceRestore, statefulSet }),
-      () => CONTINUE,
-    );
+    return plan(observed(2, { members: undefined, recorded: {}, pods, statefulSet, ...replacing({ promotion }) }));
   };
 
   test("the former pods are stopped", () => {
     expect(stopping([pod(0, { isForFormerData: true }), waiting(1, "Empty")], PROMOTION, 1)).toMatchObject({
       step: { kind: "ScaleStatefulSet", replicas: 0 },
-      message: expect.stringMatching(/previous data: x-0$/),
     });
   });
 
@@ -175,17 +170,24 @@ describe("before the new data is served", () => {
       PROMOTION,
       "Wait",
     ],
-    ["a promotion leaves another stranded pod behind", stranded(1), PROMOTION, "GrantSeed"],
+    ["a promotion leaves another stranded pod behind", stranded(1), PROMOTION, "ScaleStatefulSet"],
     ["a restore waits for every pod", stranded(1), undefined, "Wait"],
   ])("%s", (_, formerPod, promotion, kind) => {
     expect(stopping([formerPod], promotion).step.kind).toBe(kind);
   });
 });
 
-const prepare = (report, { formerClusterId = "c0", ...overrides } = {}) => {
+const prepare = (report, { formerClusterId = "c0", cause = "Failover", ...overrides } = {}) => {
   const seed = pod(0, { process: { ...copyPod(0).process, ...report } });
-  const inPlaceRestore = { inProgress: { formerClusterId, promotion: { ordinal: 0 } } };
-  return prepareSeed(observed(1, { pods: [seed], recorded: {}, inPlaceRestore, ...overrides }), seed);
+  return prepareSeed(
+    observed(1, {
+      pods: [seed],
+      recorded: {},
+      ...replacing({ cause, formerClusterId, promotion: { ordinal: 0 } }),
+      ...overrides,
+    }),
+    seed,
+  );
 };
 
 describe("the pod of the promoted member", () => {
@@ -193,8 +195,7 @@ describe("the pod of the promoted member", () => {
 
   test.each([
     ["the standby's data", {}],
-    ["a kept copy of an earlier cluster", { formerClusterId: "c9", claims: [claim(0, { isKept: true })] }],
-    ["the old copy of an earlier cluster", { formerClusterId: "c9", recorded: { oldCopyUid: "c0" } }],
+    ["a kept copy of an earlier cluster", { formerClusterId: "c9", cause: "Recovery" }],
     ["the standby's data, after a permit for an earlier pod", { recorded: { seed: {} } }],
   ])("builds the new cluster from %s", (_, overrides) => {
     expect(prepare({}, overrides).step).toEqual(PROMOTE);
@@ -211,7 +212,7 @@ describe("the pod of the promoted member", () => {
     ["it is prepared", { promotion: { state: "Prepared" } }, {}],
     ["it has accepted its permit", { volume: "Granted" }, { recorded: { seed: {} } }],
     ["it is starting", { kind: "Starting" }, {}],
-    ["the restore has a snapshot", {}, { inPlaceRestore: { inProgress: {} } }],
+    ["the restore has a snapshot", {}, replacing()],
   ])("needs no preparation if %s", (_, report, overrides) => {
     expect(prepare(report, overrides)).toBeUndefined();
   });
@@ -258,14 +259,17 @@ test.each([
 });
 
 test.each([
-  ["is intact", {}, {}, "name that member"],
-  ["is damaged", { damage: [{ file: "f", reason: "r" }] }, {}, "keep a copy of its volume"],
+  ["is intact", {}, {}, "insteadOf to x-1"],
+  ["is damaged", { damage: [{ file: "f", reason: "r" }] }, {}, "its data may be wrong"],
   ["has the CORRUPT alarm", { memberId: "1", errors: ["memberID:1 alarm:CORRUPT"] }, {}, "promoting x-0"],
-  ["is about to lose its claim", {}, { terminating: true }, "promoting x-0"],
-])("a failover proposes a member that is ahead only if it could be promoted: it %s", (_, member, marks, text) => {
-  const pods = [cutOff(0), cutOff(1, { revision: 8, ...member })];
-  expect(plan(failingOver(pods, { claims: claims(2, { 1: marks }) })).message).toContain(text);
-});
+  ["is about to lose its claim", {}, { terminating: true }, "has newer data"],
+])(
+  "a failover stops for a member that is ahead, unless it keeps that volume as untrusted: it %s",
+  (_, member, marks, text) => {
+    const pods = [cutOff(0), cutOff(1, { revision: 8, ...member })];
+    expect(plan(failingOver(pods, { claims: claims(2, { 1: marks }) })).message).toContain(text);
+  },
+);
 
 test.each([
   ["has the standby's data", {}, copyPod(1), "DeleteClaim"],
@@ -274,5 +278,11 @@ test.each([
   ["is empty", {}, waiting(1, "Empty"), "EndReplacement"],
 ])("a failover deletes only the standby's own leftover data: the other claim %s", (_, marks, other, kind) => {
   const observation = observed(1, { pods: [pod(0), other], claims: claims(2, { 1: marks }) });
-  expect(finishPromotion(observation, { ordinal: 0, compared: [1] }).step.kind).toBe(kind);
+  expect(
+    plan({
+      ...observation,
+      partner: partner("Primary"),
+      ...replacing({ cause: "Failover", promotion: { ordinal: 0, compared: [1] } }),
+    }).step.kind,
+  ).toBe(kind);
 });

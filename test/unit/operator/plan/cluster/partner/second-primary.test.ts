@@ -4,7 +4,7 @@ import { partnerPrimary } from "../../../../../../operator/plan/cluster/partner/
 import { unlessSecondPrimary } from "../../../../../../operator/plan/cluster/partner/second-primary.ts";
 import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, observed, pod, unreachable } from "../../observed.ts";
+import { claim, observed, pod, unreachable, replacing, restoreRequested } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE, stoppedPrimary } from "./sites.ts";
 
 const FOLLOWED = { partnerRole: "Standby" };
@@ -85,7 +85,7 @@ test.each([
 const ignoring = (ignoredSuccessor) => plan(stoppedPrimary(REPLACED, undefined, { cluster: { ignoredSuccessor } }));
 
 describe("while its successor is out of sight, a replaced site", () => {
-  const restore = { inPlaceRestore: { isRequested: true } };
+  const restore = restoreRequested();
   test.each([
     ["resume", (marks) => stoppedPrimary(marks), RESUME, "PartnerIsPrimary"],
     [
@@ -147,8 +147,8 @@ test.each([
 test.each([
   ["another cluster", { recorded: { clusterId: "c2" } }, "y-0"],
   ["this cluster", { recorded: { clusterId: "c1" } }, undefined],
-  ["the cluster that a restore replaces", { inPlaceRestore: { inProgress: { formerClusterId: "c1" } } }, undefined],
-  ["another cluster than a restore replaces", { inPlaceRestore: { inProgress: { formerClusterId: "c2" } } }, "y-0"],
+  ["the cluster that a restore replaces", replacing({ formerClusterId: "c1" }), undefined],
+  ["another cluster than a restore replaces", replacing({ formerClusterId: "c2" }), "y-0"],
   ["a cluster while this site has none", {}, undefined],
 ])("a partner without a quorum is a rival only with another cluster ID: it belongs to %s", (_, site, name) => {
   const pods = [partnerPod(0, { healthy: false })];
@@ -162,7 +162,9 @@ test.each([
 ])("beside a primary, the advice to adopt is given only for a standby's volumes: they are %s", (_, marks, reason) => {
   const retained = marks.map((isStandby, ordinal) => claim(ordinal, { isOwned: false, formerUid: "old", isStandby }));
   const observation = { ...adopting({}, [partnerPod(0, {})]), claims: [...retained, claim(2)] };
-  expect(unlessSecondPrimary(observation, { step: { kind: "Wait" }, reason: "ForeignVolume" }).reason).toBe(reason);
+  expect(
+    unlessSecondPrimary(observation, { step: { kind: "Wait" }, reason: "ForeignVolume", advisesStart: true }).reason,
+  ).toBe(reason);
 });
 
 test.each([
@@ -175,7 +177,7 @@ test.each([
 
 test.each([
   ["a bootstrap", {}, "PartnerIsPrimary"],
-  ["a restore", { inPlaceRestore: { inProgress: { kind: "Restore" } } }, "RestoreBlocked"],
+  ["a restore", replacing({ cause: "Restore" }), "RestoreBlocked"],
 ])("beside a primary, the seed of %s gets no permit", (_, overrides, reason) => {
   const observation = stoppedPrimary({}, [partnerPod(0, {})], { recorded: {}, ...overrides });
   expect(unlessSecondPrimary(observation, { step: { kind: "GrantSeed" } })).toMatchObject({
@@ -195,7 +197,7 @@ test.each([
   ],
   [
     "it is rolling a restore back",
-    { recorded: {}, inPlaceRestore: { inProgress: { kind: "Restore", formerClusterId: "c1" } } },
+    { recorded: {}, ...replacing({ cause: "Restore", formerClusterId: "c1" }) },
     "DeletePod",
   ],
 ])("a stopped site's steps are held up only if they could make it a second primary: %s", (_, overrides, kind) => {
@@ -205,9 +207,7 @@ test.each([
 
 test.each([
   ["adopt volumes", "ForeignVolume", {}, true],
-  ["unblock a standby", "StandbyBlocked", {}, true],
   ["wait for the bootstrap", "Bootstrapping", {}, false],
-  ["replace a volume of an existing cluster", "ForeignVolume", { recorded: { clusterId: "c1" } }, false],
   [
     "adopt volumes beside a visible standby",
     "ForeignVolume",
@@ -216,7 +216,12 @@ test.each([
   ],
 ])("advice that could make a primary warns of an unseen partner: the advice to %s", (_, reason, overrides, warns) => {
   const observation = stoppedPrimary({}, undefined, { recorded: {}, ...overrides });
-  const { message } = unlessSecondPrimary(observation, { step: { kind: "Wait" }, reason, message: "advice" });
+  const { message } = unlessSecondPrimary(observation, {
+    step: { kind: "Wait" },
+    reason,
+    message: "advice",
+    advisesStart: reason === "ForeignVolume",
+  });
   expect(message.includes("The operator cannot see y")).toBe(warns);
 });
 

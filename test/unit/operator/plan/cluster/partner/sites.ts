@@ -68,7 +68,7 @@ export function failingOver(pods, overrides = {}) {
     claims: pods.map(({ ordinal }) => claim(ordinal, { partnerRole: "Primary" })),
     partner: partner("Standby"),
     recorded: { clusterId: "c1", quorumLostAt: LOST_AT },
-    recovery: { member: "x-0", isCurrent: true, isInPlace: true, backups: [] },
+    recovery: { member: "x-0", isCurrent: true, isInPlace: true, snapshots: [] },
     ...overrides,
   });
 }

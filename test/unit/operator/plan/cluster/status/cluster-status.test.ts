@@ -62,7 +62,6 @@ function observed(overrides: Partial<Observation> = {}): Observation {
     desired: 3,
     paused: false,
     hasFinalizer: true,
-    restore: false,
     tls: { mode: "Disabled" },
   };
   return {

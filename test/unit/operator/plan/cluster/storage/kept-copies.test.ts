@@ -5,10 +5,10 @@ import {
   memberReplicas,
   ordinalLimit,
 } from "../../../../../../operator/plan/cluster/storage/kept-copies.ts";
-import { claim, observed, voter } from "../../observed.ts";
+import { claim, observed, voter, replacing } from "../../observed.ts";
 
 const OLD = { recorded: { oldCopyUid: "c1" } };
-const promoting = (ordinal) => ({ inPlaceRestore: { inProgress: { promotion: { ordinal } } } });
+const promoting = (ordinal) => replacing({ promotion: { ordinal } });
 const ordinals = (items) => items.map(({ ordinal }) => ordinal);
 
 /** Returns a cluster of two whose only member is x-0. The claim of x-1 has these marks. */
@@ -20,7 +20,7 @@ test.each([
   ["the old copy", {}, OLD, 3],
   ["an old copy that is kept too", { isKept: true }, OLD, 3],
   ["a kept claim during the promotion of another", { isKept: true }, promoting(0), 3],
-  ["the old copy during the promotion of another", {}, { ...OLD, ...promoting(0) }, 2],
+  ["the copy that a promotion keeps", {}, replacing({ promotion: { ordinal: 0, keptOrdinal: 1 } }), 3],
 ])("%s holds an earlier copy, so its pod runs no member", (_, marks, overrides, limit) => {
   const observation = cluster(marks, overrides);
   expect([ordinals(earlierCopies(observation)), ordinals(memberPods(observation))]).toEqual([[1], [0]]);

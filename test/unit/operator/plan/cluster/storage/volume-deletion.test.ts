@@ -9,12 +9,23 @@ import { markClaimsFirst } from "../../../../../../operator/plan/cluster/storage
 import { unknownMemberId, unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { ordinalsForMembers } from "../../../../../../operator/types/cluster/ordinal-limit.ts";
-import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+import {
+  claim,
+  learnerAt,
+  NOW_MS,
+  observed,
+  pod,
+  running,
+  unreachable,
+  voter,
+  waiting,
+  replacing,
+} from "../../observed.ts";
 import { partner, SITE } from "../partner/sites.ts";
 
 const leader = (removed) => pod(0, { process: running(0, { site: { ...SITE, removed } }) });
 const deletion = (policy) => ({ deletion: { policy, startedMs: NOW_MS, volumeBackups: [] } });
-const inProgress = (fields) => ({ inPlaceRestore: { isRequested: false, inProgress: { kind: "Restore", ...fields } } });
+const inProgress = (fields) => replacing({ cause: "Restore", ...fields });
 const KEPT = { claims: [claim(0), claim(1, { isKept: true })] };
 const STANDBY = { partner: partner("Standby") };
 const pending = (unbound, fields) => ({
@@ -145,38 +156,6 @@ describe("a cluster of two with a kept copy at ordinal 1", () => {
   });
 });
 
-test("a restore in place waits while it would overwrite a kept copy", () => {
-  const observation = observed(2, {
-    cluster: { desired: 1 },
-    pods: [waiting(0, "Foreign"), pod(1)],
-    members: [voter(1)],
-    claims: [claim(0, { isKept: true }), claim(1)],
-    inPlaceRestore: { isRequested: true },
-  });
-  expect(plan(observation)).toMatchObject({
-    reason: "RestoreBlocked",
-    message: expect.stringContaining("pvc/data-x-0"),
-  });
-});
-
-test.each([
-  ["Failover", "MarkClaim"],
-  ["Recovery", "CreateRestoreJob"],
-])("a %s through a store continues with %s after a volume that it could not read", (kind, stepKind) => {
-  const backup = { ordinal: 1, name: "b", state: "Unreadable", revision: 0, raftIndex: 0, message: "" };
-  const observation = observed(2, {
-    ...inProgress({ kind }),
-    recorded: {},
-    members: undefined,
-    pods: [],
-    claims: [0, 1].map((ordinal) => claim(ordinal, { partnerRole: "Primary" })),
-    statefulSet: { replicas: 0, templateObserved: true },
-    seedRestore: { store: "s", hasStore: true, job: { kind: "Missing" } },
-    recovery: { member: "x-0", isCurrent: true, backups: [], volumes: [{ ordinal: 1, backup }] },
-  });
-  expect(plan(observation).step.kind).toBe(stepKind);
-});
-
 const DELETION = { step: { kind: "DeleteClaim", ordinal: 1, uid: "c1" }, reason: "ReplacingMember", message: "" };
 const REPLACED = { members: [voter(0), learnerAt(1, "m9")] };
 const SILENT = { members: [voter(0)], pods: [leader([]), unreachable(1)] };
@@ -195,7 +174,7 @@ test.each([
   [
     "a failover without a quorum covers none",
     { ...inProgress({ promotion: { ordinal: 0, compared: [1] } }), members: undefined },
-    "Wait",
+    "MarkClaim",
   ],
   [
     "a standby's removal of another member covers none",

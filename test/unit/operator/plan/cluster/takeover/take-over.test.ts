@@ -1,8 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { noDataMessage } from "../../../../../../operator/plan/cluster/takeover/give-back.ts";
-import { takeOver as planTakeOver } from "../../../../../../operator/plan/cluster/takeover/take-over.ts";
+import { takeOver } from "../../../../../../operator/plan/cluster/takeover/take-over.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
+
+const planTakeOver = (observation) => takeOver(observation, observation.takeOver);
 
 const SILENT = { kind: "Silent", message: "does not respond" };
 const WAIT = { kind: "Wait" };
@@ -188,10 +190,10 @@ describe("a cluster that is deleted during a takeover", () => {
 
 test.each([
   ["GiveBack", 3, { step: { kind: "None" }, reason: "GivenBack", message: saying("goal to Hold") }],
-  ["Hold", 0, undefined],
+  ["Hold", 0, expect.objectContaining({ reason: "Hibernated" })],
 ])("a takeover does not begin with the goal %s and %d replicas", (goal, desired, decision) => {
   const observation = joined(goal, [etcd(0)], { takeOver: { hasBegun: false }, cluster: { desired }, own: [] });
-  expect(planTakeOver(observation)).toEqual(decision);
+  expect(plan({ ...observation, recorded: {}, pods: [], statefulSet: undefined })).toEqual(decision);
 });
 
 const damaged = (ordinal) =>

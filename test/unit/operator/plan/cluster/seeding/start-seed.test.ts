@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
+import { plan } from "../../../../../../operator/plan/plan.ts";
 import { observed, pod, unreachable, waiting } from "../../observed.ts";
 
 const PERMITTED = { podUid: "p0", started: false };
 const decide = (pods, seed, overrides = {}) =>
-  bootstrap(observed(1, { members: undefined, pods, recorded: { seed }, ...overrides }));
+  plan(observed(1, { members: undefined, pods, recorded: { seed }, ...overrides }));
 
 test.each([
   ["is about to start on its data", "LatchSeedStarted", [waiting(0, "Owned")], PERMITTED],
@@ -26,10 +27,10 @@ test.each([
   });
 });
 
-test("the permit for a promoted volume records its revision and the revisions that it lacks", () => {
-  const promotion = { revision: 70, lackedRevisions: 3 };
+test("the permit for a promoted volume records its revision and its last one in the former cluster", () => {
+  const promotion = { revision: 1_000_000_070, lackedRevisions: 3 };
   const { step } = decide([pod(0, { process: { kind: "Waiting", volume: "Empty", promotion } })], undefined);
-  expect(step).toMatchObject({ kind: "GrantSeed", ...promotion });
+  expect(step).toMatchObject({ kind: "GrantSeed", revision: 1_000_000_070, formerRevision: 67 });
 });
 
 test("a cluster that is scaled to zero stops its bootstrap only before the permit", () => {

@@ -3,8 +3,7 @@ import type { JobOutcome } from "../../../../../../operator/plan/backup/job-outc
 import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
-import { claim, NOW_MS, observed, pod, unreachable, waiting } from "../../observed.ts";
-import { restoreSeedVolume } from "../../../../../../operator/plan/cluster/seeding/restore-seed-volume.ts";
+import { claim, NOW_MS, observed, pod, unreachable, waiting, replacing } from "../../observed.ts";
 
 /**
  * Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. A Job restores the
@@ -12,7 +11,7 @@ import { restoreSeedVolume } from "../../../../../../operator/plan/cluster/seedi
  */
 function restoring(job: JobOutcome, overrides: Partial<Observation> = {}): Observation {
   return observed(0, {
-    cluster: { desired: 3, restore: true },
+    cluster: { desired: 3 },
     recorded: {},
     statefulSet: undefined,
     members: undefined,
@@ -168,12 +167,12 @@ describe("a cluster that bootstraps from a backup", () => {
 
 const stepWith = (seed, isRestored, overrides) => {
   const claims = [claim(0, { isRestored, terminating: true })];
-  return restoreSeedVolume(restoring(missingJob, { ...withStatefulSet, claims, pods: [seed], ...overrides }))?.step;
+  return plan(restoring(missingJob, { ...withStatefulSet, claims, pods: [seed], ...overrides })).step;
 };
 
 describe("a seed whose claim is being deleted", () => {
   const PERMITTED = { recorded: { seed: { podUid: "p0", started: false } } };
-  const IN_PLACE = { inPlaceRestore: { inProgress: {} } };
+  const IN_PLACE = replacing();
   const silent = unreachable(0, { unresponsiveSinceMs: NOW_MS });
   const starting = pod(0, { process: { kind: "Starting" } });
 
@@ -182,7 +181,7 @@ describe("a seed whose claim is being deleted", () => {
     ["is starting", starting, false, {}],
     ["is starting on the data of an in-place restore", starting, true, IN_PLACE],
   ])("may hold the cluster, and is left running, if it %s", (_, seed, isRestored, overrides) => {
-    expect(stepWith(seed, isRestored, overrides)).toBeUndefined();
+    expect(stepWith(seed, isRestored, overrides).kind).toMatch(/Wait|LatchSeedStarted/);
   });
 
   test.each([
@@ -198,8 +197,8 @@ describe("a seed whose claim is being deleted", () => {
 
 test("a Job on a dead node costs a new cluster its volume, but never the former data of an in-place restore", () => {
   const observation = restoring({ kind: "Running", strandedOn: "n" }, { claims: emptyClaims });
-  expect(restoreSeedVolume(observation).step).toEqual({ kind: "DeleteClaim", ordinal: 0, uid: "c0" });
-  expect(restoreSeedVolume({ ...observation, inPlaceRestore: { inProgress: {} } })).toMatchObject({
+  expect(plan(observation).step).toEqual({ kind: "DeleteClaim", ordinal: 0, uid: "c0" });
+  expect(plan({ ...observation, ...replacing() })).toMatchObject({
     step: { kind: "Wait" },
     reason: "RestoreBlocked",
     message: expect.stringContaining("kubectl taint node n "),
@@ -224,7 +223,7 @@ test.each([
     /raise the limit$/,
   ],
 ])("a restore says that it waits for %s", (_, observation, message) => {
-  expect(restoreSeedVolume(observation)).toMatchObject({
+  expect(plan(observation)).toMatchObject({
     step: { kind: "Wait" },
     message: expect.stringMatching(message),
   });

@@ -3,10 +3,10 @@ import { memberTable } from "../../../../../../operator/plan/cluster/status/memb
 import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { NOW_MS, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+import { NOW_MS, observed, pod, running, unreachable, waiting, restoreRequested, snapshot } from "../../observed.ts";
 import type { Recovery } from "../../../../../../operator/plan/cluster/seeding/replacement.ts";
 
-const BACKUP = { ordinal: 2, name: "b", state: "Verified", revision: 7, raftIndex: 10, message: "no room" } as const;
+const BACKUP = snapshot(2, { name: "b", fromVolume: false, message: "no room" });
 const lastEntry = { index: 10, term: 2 };
 const survivor = (ordinal: number): Pod => pod(ordinal, { process: running(ordinal, { healthy: false, lastEntry }) });
 
@@ -19,7 +19,7 @@ function recovering(recovery: Partial<Recovery> = {}, secondPod = unreachable(1)
   return observed(3, {
     members: undefined,
     pods,
-    recovery: { member: "x-2", isCurrent: true, backups: [BACKUP], ...recovery },
+    recovery: { member: "x-2", isCurrent: true, snapshots: [BACKUP], ...recovery },
   });
 }
 
@@ -29,19 +29,19 @@ test.each<readonly [expectedMessage: string, observation: Observation]>([
   ["a majority of the members is running", recovering({}, survivor(1))],
   [
     "EtcdBackup b failed (no room); increase spec.recovery.attempt",
-    recovering({ backups: [{ ...BACKUP, state: "Failed" }] }),
+    recovering({ snapshots: [{ ...BACKUP, state: "Failed" }] }),
   ],
-  ["x-2 has accepted writes since", recovering({ backups: [{ ...BACKUP, revision: 6 }] })],
+  ["x-2 has accepted writes since", recovering({ snapshots: [{ ...BACKUP, revision: 6 }] })],
 ])("a recovery is blocked with the message: %s", (expectedMessage, observation) => {
   const { step, reason, message } = plan(observation);
   expect([step.kind, reason, message]).toEqual(["Wait", "RecoveryBlocked", expect.stringContaining(expectedMessage)]);
 });
 
 test("a learner is backed up too, and does not count toward a majority", () => {
-  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9, lastEntry }) });
-  expect(plan(recovering({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1 });
-  const backups = [BACKUP, { ...BACKUP, ordinal: 1, revision: 9 }];
-  expect(plan(recovering({ backups }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2 });
+  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, lastEntry }) });
+  expect(plan(recovering({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1, purpose: "Recovery" });
+  const snapshots = [BACKUP, { ...BACKUP, ordinal: 1 }];
+  expect(plan(recovering({ snapshots }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [] });
 });
 
 test("a recovery waits at most two minutes for a starting member", () => {
@@ -52,10 +52,10 @@ test("a recovery waits at most two minutes for a starting member", () => {
   expect(plan({ ...first, recorded, nowMs: NOW_MS + 120_000 }).step).toMatchObject({ kind: "BeginReplacement" });
 });
 
-test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[] | undefined]>([
+test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[]]>([
   ["does not respond", unreachable(1), [1]],
   ["has lost its log", waiting(1, "Lost"), [1]],
-  ["has an empty volume", waiting(1, "Empty"), undefined],
+  ["has an empty volume", waiting(1, "Empty"), []],
 ])("a recovery records which volumes to back up, given a member that %s", (_, secondPod, volumes) => {
   expect(plan(recovering({}, secondPod)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
 });
@@ -69,29 +69,10 @@ test.each([
   expect(plan({ ...recovering(), pods }).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [2] });
 });
 
-test.each<readonly [what: string, volume: Partial<SurvivorBackup>, kind: string]>([
-  ["has later entries", { raftIndex: 11 }, "UseSurvivorVolume"],
-  ["is recorded as the source already", { raftIndex: 11, isSource: true }, "CreateRestoreJob"],
-  ["is behind, because its log is damaged", { raftIndex: 8 }, "CreateRestoreJob"],
-  ["is unreadable", { state: "Unreadable", raftIndex: 0 }, "CreateRestoreJob"],
-])("the next step of a recovery, if the backup of the survivor's volume %s", (_, volume, kind) => {
-  const observation: Observation = {
-    ...recovering({ volumes: [{ ordinal: 2, backup: { ...BACKUP, ...volume } }] }),
-    pods: [],
-    recorded: {},
-    statefulSet: { replicas: 0, templateObserved: true },
-    inPlaceRestore: { isRequested: false, inProgress: { isAbandoned: false, canRollBack: true } },
-    seedRestore: { store: "s", hasStore: true, job: { kind: "Missing" } },
-  };
-  expect(plan(observation).step.kind).toBe(kind);
-});
-
 test("a survivor's backup is not restored if the cluster has a quorum and only the operator cannot reach the other members", () => {
   const pods = [unreachable(0), unreachable(1), pod(2)];
   expect(plan({ ...recovering(), pods }).step.kind).toBe("Wait");
-  expect(plan(observed(3, { pods, inPlaceRestore: { isRequested: true, isFromSurvivor: true } })).step.kind).toBe(
-    "Wait",
-  );
+  expect(plan(observed(3, { pods, ...restoreRequested({ isFromSurvivor: true }) })).step.kind).toBe("Wait");
 });
 
 test("without a quorum, the message includes the API server's error for a pod that cannot be created", () => {
@@ -102,13 +83,19 @@ test("without a quorum, the message includes the API server's error for a pod th
 
 const damage = [{ file: "1.val", reason: "corrupt" }];
 
-test("a recovery does not wait for the snapshot of another, damaged member, and reads its volume instead", () => {
-  const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, lastEntry, damage }) });
-  expect(plan(recovering({}, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [1] });
-});
+test.each([
+  ["ends in another term", { index: 9, term: 1 }, [1]],
+  ["is part of the survivor's", lastEntry, []],
+])(
+  "a recovery takes no snapshot of another, damaged member, and reads its volume only if needed: its log %s",
+  (_, end, volumes) => {
+    const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, lastEntry: end, damage }) });
+    expect(plan(recovering({}, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
+  },
+);
 
 test("a recovery from a damaged member whose snapshot fails stops no pod, and advises no further attempt", () => {
-  const { pods, ...observation } = recovering({ backups: [{ ...BACKUP, state: "Failed" }] });
+  const { pods, ...observation } = recovering({ snapshots: [{ ...BACKUP, state: "Failed" }] });
   const damaged = pod(2, { process: running(2, { healthy: false, lastEntry, damage }) });
   const { reason, message } = plan({ ...observation, pods: pods.with(2, damaged) });
   expect([reason, message]).toEqual(["RecoveryBlocked", expect.stringContaining("name an intact member")]);
@@ -140,16 +127,42 @@ test("a recovery waits for a starting member until two minutes after its last pr
 });
 
 test.each([
-  ["a wait for the quorum", "Wait", "QuorumLost", "BeginReplacement"],
-  ["no step that may bring the quorum back", "DeletePod", "QuorumLost", "DeletePod"],
-  ["no wait for a person to resolve a conflict", "Wait", "ClusterIDMismatch", "Wait"],
-])("a recovery overrides %s", (_, planned, reason, kind) => {
-  expect(recover(recovering(), { step: { kind: planned }, reason, message: "" }).step.kind).toBe(kind);
+  ["a wait for the quorum", unreachable(1), "BeginReplacement"],
+  ["no step that may bring the quorum back", unreachable(1, { upToDate: false, problem: "OOMKilled" }), "DeletePod"],
+  [
+    "no wait for a person to resolve a conflict",
+    pod(1, { process: running(1, { healthy: false, isLearner: true, clusterId: "c2" }) }),
+    "Wait",
+  ],
+])("a recovery overrides %s", (_, secondPod, kind) => {
+  expect(plan(recovering({}, secondPod)).step.kind).toBe(kind);
+});
+
+test.each([
+  [
+    "a person has named the older one",
+    {},
+    {},
+    "RecoveryBlocked",
+    /x-1 \(revision 9\) has newer data than x-2 \(revision 7\)/,
+  ],
+  ["a person insists on the older one", { insteadOf: "x-1" }, {}, "Recovering", /backing up x-1/],
+  ["no member is named", { member: undefined }, {}, "Recovering", /backing up x-1/],
+  [
+    "its data may be wrong",
+    { member: undefined },
+    { memberId: "1", errors: ["memberID:1 alarm:CORRUPT"] },
+    "RecoveryBlocked",
+    /insteadOf to x-1/,
+  ],
+])("a running member has newer data, and %s", (_, request, report, reason, message) => {
+  const newer = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9, lastEntry, ...report }) });
+  expect(plan(recovering(request, newer))).toMatchObject({ reason, message: expect.stringMatching(message) });
 });
 
 test("an operation keeps its phase while a survivor is backed up, in case the quorum returns", () => {
   const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: NOW_MS, attempt: 1 };
-  const observation = { ...recovering({ backups: [] }), recorded: { clusterId: "c1", operation } };
+  const observation = { ...recovering({ snapshots: [] }), recorded: { clusterId: "c1", operation } };
   expect(plan(observation)).toMatchObject({ step: { kind: "BackUpSurvivor" }, operation });
 });
 

@@ -1,0 +1,158 @@
+import { describe, expect, test } from "vitest";
+import { plan } from "../../../../../../operator/plan/plan.ts";
+import { claim, observed, pod, replacing, snapshot, voter } from "../../observed.ts";
+
+const VOLUMES = [0, 1, 2];
+const backUp = (ordinal) => ({ kind: "BackUpSurvivor", ordinal, purpose: "Replacement" });
+const choose = (ordinal, backup) => ({ kind: "ChooseSource", ordinal, backup });
+const failed = (ordinal, state) => snapshot(ordinal, { state, revision: 0, raftTerm: 0, raftIndex: 0 });
+const SOURCE = snapshot(0, { name: "running", fromVolume: false, isSource: true });
+
+/** Plans a replacement whose pods have stopped. */
+const stopped = (replacement, { job = "Missing", ...overrides } = {}) =>
+  plan(
+    observed(3, {
+      members: undefined,
+      pods: [],
+      recorded: {},
+      statefulSet: { replicas: 0, templateObserved: true },
+      seedRestore: { store: "s", hasStore: true, job: { kind: job } },
+      ...replacing({ ordinal: undefined, volumes: VOLUMES, ...replacement }),
+      ...overrides,
+    }),
+  );
+
+describe("before a restore overwrites a volume", () => {
+  test.each([
+    ["it backs it up", {}, {}, backUp(0)],
+    ["it waits for the snapshot", { snapshots: [failed(0, "Pending")] }, {}, { kind: "Wait", retryMs: 5000 }],
+    ["it reads no other volume", { snapshots: [snapshot(0)] }, {}, choose(0)],
+    ["it needs no snapshot of an empty one", { snapshots: [failed(0, "Empty")] }, {}, choose(0)],
+    ["it needs none if the data is discarded", { volumes: [] }, {}, choose(0)],
+    ["it needs none of a deleted claim", {}, { claims: [claim(0, { terminating: true }), claim(1)] }, choose(0)],
+    ["it passes over an unreadable one", { snapshots: [failed(0, "Unreadable")] }, {}, backUp(1)],
+    [
+      "it passes over a kept copy",
+      { snapshots: [snapshot(1)] },
+      { claims: [claim(0, { isKept: true }), claim(1)] },
+      choose(1),
+    ],
+    ["it passes over another cluster's", { volumes: [] }, { claims: [claim(0, { isOwned: false })] }, choose(1)],
+    [
+      "it takes a new one if all are unreadable",
+      { snapshots: VOLUMES.map((ordinal) => failed(ordinal, "Unreadable")) },
+      {},
+      choose(3),
+    ],
+    [
+      "it waits for the rollback if the store fails",
+      { snapshots: [failed(0, "Failed")] },
+      {},
+      { kind: "Wait", retryMs: 5000 },
+    ],
+    [
+      "it goes on if it cannot roll back",
+      { snapshots: [failed(0, "Failed")], formerClusterId: undefined },
+      {},
+      backUp(1),
+    ],
+    ["it removes an earlier Job", {}, { job: "Running" }, { kind: "DeleteRestoreJob" }],
+    [
+      "it takes the claim that an adoption has left",
+      {},
+      { cluster: { adopt: "old" }, claims: [claim(0), claim(1, { isOwned: false, formerUid: "old" })] },
+      { kind: "TakeClaim", ordinal: 1, uid: "c1" },
+    ],
+  ])("%s", (_, replacement, overrides, step) => {
+    expect(stopped(replacement, overrides).step).toEqual(step);
+  });
+
+  test("it says what to release if no ordinal is left", () => {
+    const claims = Array.from({ length: 7 }, (_, ordinal) => claim(ordinal, { isKept: true }));
+    expect(stopped({}, { claims })).toMatchObject({
+      reason: "RestoreBlocked",
+      message: expect.stringContaining("data-x-0"),
+    });
+  });
+});
+
+const recovering = (volumes, recovery = {}) =>
+  stopped(
+    { cause: "Recovery", snapshots: [SOURCE, ...volumes] },
+    { recovery: { isCurrent: true, snapshots: [], ...recovery } },
+  );
+
+describe("a recovery", () => {
+  const NEWER = [snapshot(0), snapshot(1, { raftIndex: 19, revision: 11 }), snapshot(2)];
+
+  test.each([
+    ["reads every volume first", [snapshot(0), snapshot(1)], {}, backUp(2)],
+    ["keeps its source among equals", VOLUMES.map((ordinal) => snapshot(ordinal)), {}, choose(0, "running")],
+    [
+      "takes the rest of the survivor's log",
+      VOLUMES.map((ordinal) => snapshot(ordinal, { raftIndex: 11 })),
+      { member: "x-0" },
+      choose(0, "v0"),
+    ],
+    ["takes the newest data", NEWER, {}, choose(0, "v1")],
+    ["prefers a later term to a longer log", NEWER.with(2, snapshot(2, { raftTerm: 3 })), {}, choose(0, "v2")],
+    [
+      "ignores the log of an earlier cluster",
+      NEWER.with(2, snapshot(2, { raftTerm: 9, clusterId: "c0" })),
+      {},
+      choose(0, "v1"),
+    ],
+    ["takes the member that a person insists on", NEWER, { member: "x-0", insteadOf: "x-1" }, choose(0, "running")],
+    ["overwrites no volume whose snapshot has failed", NEWER.with(0, failed(0, "Failed")), {}, choose(1, "v1")],
+  ])("%s", (_, volumes, recovery, step) => {
+    expect(recovering(volumes, recovery).step).toEqual(step);
+  });
+
+  test.each([undefined, "x-2"])("stops for a person who has named an older member, instead of %s", (insteadOf) => {
+    expect(recovering(NEWER, { member: "x-0", insteadOf })).toMatchObject({
+      step: { kind: "Wait" },
+      reason: "RecoveryBlocked",
+      message: expect.stringContaining("x-1 (revision 11) has newer data than x-0 (revision 7)"),
+    });
+  });
+});
+
+describe("while the new data serves", () => {
+  const SEED = claim(0, { isRestored: true });
+  const keep = { kind: "MarkClaim", ordinal: 1, marks: { keptCopy: "true" } };
+  const end = (backup) => ({ kind: "EndReplacement", replaced: { backup, revision: 7 } });
+  const REFUSED = { refusals: [{ key: "BackUpSurvivor", retryAtMs: Infinity, message: "" }] };
+
+  test.each([
+    ["a former volume is backed up", [], {}, backUp(1)],
+    ["it stays meanwhile", [failed(1, "Pending")], {}, { kind: "Wait" }],
+    ["it is deleted afterwards", [snapshot(1)], {}, { kind: "DeleteClaim", ordinal: 1 }],
+    ["it is kept if the store fails", [failed(1, "Failed")], {}, keep],
+    ["it is kept if it is unreadable", [failed(1, "Unreadable")], {}, keep],
+    ["it is kept if its backup is refused", [], REFUSED, keep],
+    [
+      "the cluster grows only once it is gone",
+      [],
+      { claims: [SEED, claim(1, { terminating: true })] },
+      { kind: "Wait" },
+    ],
+    [
+      "a prefix of a newer snapshot is deleted",
+      [snapshot(0), snapshot(1, { raftIndex: 11 })],
+      { claims: [SEED] },
+      { kind: "DeleteBackup", name: "v0" },
+    ],
+    ["a snapshot of another term stays", [snapshot(0), snapshot(1, { raftTerm: 3 })], { claims: [SEED] }, end("v1")],
+    [
+      "a snapshot of another cluster stays",
+      [snapshot(0), snapshot(1, { clusterId: "c0", revision: 3 })],
+      { claims: [SEED] },
+      end("v0"),
+    ],
+  ])("%s", (_, snapshots, overrides, step) => {
+    const serving = { cluster: { desired: 3 }, members: [voter(0)], pods: [pod(0)], claims: [SEED, claim(1)] };
+    expect(
+      plan(observed(1, { ...serving, ...replacing({ volumes: VOLUMES, snapshots }), ...overrides })).step,
+    ).toMatchObject(step);
+  });
+});
