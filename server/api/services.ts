@@ -65,6 +65,8 @@ export interface ServiceAuth {
 /** The features that a member may run without. */
 export interface ServiceFeatures extends Pick<WrapperOptions, "tracer" | "auditLog"> {
   readonly policy?: ActivePolicy | undefined;
+  /** Tells whether only the operator may call the member at the moment. */
+  readonly isHeld?: (() => boolean) | undefined;
 }
 
 /** Returns the methods of every service that a member offers to clients, with their wrappers. */
@@ -72,7 +74,7 @@ export function clientServices(
   node: Node,
   limits: ServiceLimits,
   auth: ServiceAuth,
-  { policy, tracer, auditLog }: ServiceFeatures = {},
+  { policy, tracer, auditLog, isHeld }: ServiceFeatures = {},
 ): readonly BoundMethod[] {
   const { hasher, tokens, trustsCertificates } = auth;
   const access = new Access({ node, tokens, trustsCertificates });
@@ -121,5 +123,7 @@ export function clientServices(
       healthService(serving, node.clock, requestTimeoutMs(node.config), () => node.impairment.isStopAnnounced),
     ),
   ];
-  return wrapCalls(methods, { node, maxTxnOps: limits.maxTxnOps, tracer, auditLog, limiter });
+  // Without certificates, the hold would keep out the operator too, and would never end.
+  const hold = isHeld && trustsCertificates ? { isActive: isHeld, access } : undefined;
+  return wrapCalls(methods, { node, maxTxnOps: limits.maxTxnOps, tracer, auditLog, hold, limiter });
 }

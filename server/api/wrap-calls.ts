@@ -3,6 +3,7 @@ import type { Tracer } from "../ports/tracer.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { auditCalls } from "./audit/audit-calls.ts";
 import type { AuditLog } from "./audit/audit-log.ts";
+import { holdClients, type ClientHold } from "./hold-clients.ts";
 import { limitRates } from "./policy/limit-rates.ts";
 import type { RequestLimiter } from "./policy/request-limiter.ts";
 import { redirectCalls } from "./redirect/redirect-calls.ts";
@@ -15,6 +16,7 @@ export interface WrapperOptions {
   readonly maxTxnOps: number;
   readonly tracer?: Tracer | undefined;
   readonly auditLog?: AuditLog | undefined;
+  readonly hold?: ClientHold | undefined;
   readonly limiter?: RequestLimiter | undefined;
 }
 
@@ -23,13 +25,14 @@ type Wrapper = (inner: readonly BoundMethod[]) => readonly BoundMethod[];
 /** Adds the wrappers that every call passes, over gRPC and the JSON gateway alike (etcd api/v3rpc/grpc.go). */
 export function wrapCalls(
   methods: readonly BoundMethod[],
-  { node, maxTxnOps, tracer, auditLog, limiter }: WrapperOptions,
+  { node, maxTxnOps, tracer, auditLog, hold, limiter }: WrapperOptions,
 ): readonly BoundMethod[] {
   const outermostFirst: readonly (Wrapper | undefined)[] = [
     // A span covers the whole call, including its waits and refusals.
     tracer && ((inner) => traceCalls(inner, tracer, node.machine.compatibility)),
     // The audit log records the refusals of the wrappers below, and learns the user that they identify.
     auditLog && ((inner) => auditCalls(inner, auditLog)),
+    hold && ((inner) => holdClients(hold, inner)),
     // A call that must try another member neither waits for a rate limit nor uses up its tenant's rate.
     (inner) => requireLeader(node, inner),
     // A call that requires a leader gets etcd's error first. A call that is sent away uses up no rate either.

@@ -59,6 +59,8 @@ export type Fault =
   | "auth-old-revision"
   /** Auth was enabled under a stream that has no credentials for its keys. */
   | "login-needed"
+  /** The operator has yet to correct the users of restored data. */
+  | "clients-held"
   | "no-leader"
   /** The member is impaired, and the request has had no effect. */
   | "impaired"

@@ -168,6 +168,7 @@ async function superviseMember(
         isSigned: (permit) => key.hasSigned(permit),
         verify: (request) => verifier.request(request),
         promote: (request) => run.promote(request),
+        admit: (clusterUid) => run.admitClients(clusterUid),
         offer: (permit) => run.offer(permit),
       }),
     );

@@ -70,10 +70,10 @@ export async function prepareNode({ config, metrics, policy, onFatal }: MemberPr
   if (config.featureGates.InitialCorruptCheck) await node.corruptionCheck.runInitialCheck();
 }
 
-/** Starts serving the node's methods over gRPC and JSON. */
-export function serveClients(member: MemberProcess, node: Node, http: ClientHttp): void {
+/** Starts serving the node's methods over gRPC and JSON. While `isHeld`, only the operator may call them. */
+export function serveClients(member: MemberProcess, node: Node, http: ClientHttp, isHeld?: () => boolean): void {
   const { config, metrics, clientPort, guard } = member;
-  const methods = nodeMethods(node, config, member);
+  const methods = nodeMethods(node, config, member, isHeld);
   const observers = callObservers(methods, metrics, member);
   const { accounts } = clientPort;
   const maxReceiveBytes = maxMessageBytes(config);

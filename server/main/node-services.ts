@@ -27,6 +27,7 @@ export function nodeMethods(
   node: Node,
   config: Config,
   { auth, tracer, policy }: MethodDependencies,
+  isHeld?: () => boolean,
 ): readonly BoundMethod[] {
   const limits = {
     maxTxnOps: config.maxTxnOps,
@@ -34,7 +35,7 @@ export function nodeMethods(
     watchProgressIntervalMs: config.watchProgressNotifyIntervalMs,
     stopsOnDefragment: config.featureGates.StopGRPCServiceOnDefrag,
   };
-  return clientServices(node, limits, auth, { policy: policy?.active, auditLog: policy?.audit.log, tracer });
+  return clientServices(node, limits, auth, { policy: policy?.active, auditLog: policy?.audit.log, tracer, isHeld });
 }
 
 /**

@@ -68,6 +68,7 @@ export const faultStatus = {
   "invalid-auth-management": [Code.INVALID_ARGUMENT, "etcdserver: invalid auth management"],
   "auth-old-revision": [Code.INVALID_ARGUMENT, "etcdserver: revision of auth store is old"],
   "login-needed": [Code.UNAVAILABLE, "kvorum: authentication was enabled, so log in and open the stream again"],
+  "clients-held": [Code.UNAVAILABLE, "kvorum: the operator is still applying the users to this data, so try again"],
   "no-leader": [Code.UNAVAILABLE, "etcdserver: no leader"],
   impaired: [Code.UNAVAILABLE, "kvorum: this member is impaired, so try another one:"],
   // The text of an old gRPC error for a call that was never sent (isSafeRetryMutableRPC in clientv3).

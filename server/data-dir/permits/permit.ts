@@ -40,6 +40,11 @@ interface BasePermit<Mode extends PermitMode> {
   readonly token: string;
   /** An RFC 3339 timestamp. It also distinguishes permits that are otherwise identical. */
   readonly issuedAt: string;
+  /**
+   * When the member of a Restore permit refuses its clients, until the operator has corrected the users in the data. The
+   * owner file then loses this field.
+   */
+  readonly holdsClients?: "Always" | "WithAuth" | undefined;
 }
 
 /** A permit with the signature over its payload. On the wire, both fields are base64-encoded. */
@@ -76,8 +81,9 @@ export function permitFromJson(value: unknown): Permit {
   const mode = permit["mode"];
   switch (mode) {
     case "New":
-    case "Restore":
       return { ...common, mode };
+    case "Restore":
+      return { ...common, mode, ...parseHold(permit["holdsClients"]) };
     case "Join":
       return {
         ...common,
@@ -100,7 +106,7 @@ export function permitFromJson(value: unknown): Permit {
 
 /** Converts a permit to a JSON value, with the fields in a fixed order. */
 export function permitJson(permit: Permit): Readonly<Record<string, unknown>> {
-  const { clusterUid, podName, podUid, mode, initialCluster, token, issuedAt } = permit;
+  const { clusterUid, podName, podUid, mode, initialCluster, token, issuedAt, holdsClients } = permit;
   return {
     clusterUid,
     podName,
@@ -111,6 +117,7 @@ export function permitJson(permit: Permit): Readonly<Record<string, unknown>> {
     initialCluster: initialCluster.map(({ name, peerUrls }) => ({ name, peerUrls: [...peerUrls] })),
     token,
     issuedAt,
+    ...(holdsClients && { holdsClients }),
   };
 }
 
@@ -127,6 +134,12 @@ export function parseIdField(fields: Readonly<Record<string, unknown>>, field: s
   const text = fields[field];
   if (typeof text === "string" && /^[0-9a-f]{1,16}$/.test(text) && !/^0+$/.test(text)) return BigInt(`0x${text}`);
   throw new SyntaxError(`${field} is ${JSON.stringify(text)}: it must be a 64-bit ID in lower-case hex`);
+}
+
+function parseHold(holdsClients: unknown): Pick<Permit, "holdsClients"> {
+  if (holdsClients === undefined) return {};
+  if (holdsClients === "Always" || holdsClients === "WithAuth") return { holdsClients };
+  throw new SyntaxError(`holdsClients is ${JSON.stringify(holdsClients)}: it must be Always or WithAuth`);
 }
 
 function parseInitialMembers(value: unknown): readonly InitialMember[] {

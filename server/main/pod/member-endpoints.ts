@@ -17,7 +17,14 @@ const IDENTITY_PATH = "/kvorum/v1/identity";
 const PERMIT_PATH = "/kvorum/v1/permit";
 const VERIFY_PATH = "/kvorum/v1/verify";
 const PROMOTE_PATH = "/kvorum/v1/promote";
-const OPERATOR_PATHS: ReadonlySet<string> = new Set([IDENTITY_PATH, PERMIT_PATH, VERIFY_PATH, PROMOTE_PATH]);
+const ADMIT_PATH = "/kvorum/v1/admit";
+const OPERATOR_PATHS: ReadonlySet<string> = new Set([
+  IDENTITY_PATH,
+  PERMIT_PATH,
+  VERIFY_PATH,
+  PROMOTE_PATH,
+  ADMIT_PATH,
+]);
 const MAX_REQUEST_ID_LENGTH = 128;
 
 /**
@@ -36,6 +43,8 @@ export interface MemberEndpoints {
   readonly verify: (request: string) => boolean;
   /** Begins to promote the volume's stopped member. Returns the reason if the request is rejected. */
   readonly promote: (request: PromotionRequest) => string | undefined;
+  /** Ends the hold on the clients of this incarnation's data. Resolves with the reason if the request is rejected. */
+  readonly admit: (clusterUid: string) => Promise<string | undefined>;
 }
 
 /**
@@ -72,6 +81,8 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
         return checkMethod(request, "POST") ?? handleVerify(endpoints, request);
       case PROMOTE_PATH:
         return checkMethod(request, "POST") ?? handlePromote(endpoints, request);
+      case ADMIT_PATH:
+        return checkMethod(request, "POST") ?? handleAdmit(endpoints, request);
       case "/version":
         // Before peers use joint consensus, they check the version of every member, including a newly added member that
         // has not started yet.
@@ -110,7 +121,7 @@ async function handlePermit({ isSigned, offer }: MemberEndpoints, { body }: Simp
 }
 
 function handleVerify({ verify }: MemberEndpoints, { body = "" }: SimpleRequest): SimpleResponse {
-  const request = readRequestId(body);
+  const request = readId(body, "request");
   if (request === undefined)
     return errorResponse(
       400,
@@ -129,12 +140,17 @@ function handlePromote({ promote }: MemberEndpoints, { body = "" }: SimpleReques
   }
 }
 
-function readRequestId(body: string): string | undefined {
+async function handleAdmit({ admit }: MemberEndpoints, { body = "" }: SimpleRequest): Promise<SimpleResponse> {
+  const clusterUid = readId(body, "clusterUid");
+  if (clusterUid === undefined) return errorResponse(400, 'the body must be {"clusterUid": UID}');
+  const refusal = await admit(clusterUid);
+  return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
+}
+
+function readId(body: string, field: string): string | undefined {
   try {
-    const { request } = (JSON.parse(body) ?? {}) as { readonly request?: unknown };
-    return typeof request === "string" && request !== "" && request.length <= MAX_REQUEST_ID_LENGTH
-      ? request
-      : undefined;
+    const { [field]: id } = (JSON.parse(body) ?? {}) as Readonly<Record<string, unknown>>;
+    return typeof id === "string" && id !== "" && id.length <= MAX_REQUEST_ID_LENGTH ? id : undefined;
   } catch {
     return undefined;
   }

@@ -99,12 +99,21 @@ export class MemberRun {
 
   /** The fields of the pod's identity that describe the member's data. */
   get report(): ProgressReport &
-    Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion" | "diverged"> {
+    Pick<IdentityResponse, "dataFormat" | "damage" | "verification" | "promotion" | "diverged" | "holdsClients"> {
     const { damage, requested } = this.#options.verifier;
     const progress = this.#catchUp && progressReport(this.#catchUp, this.#node?.raftStatus);
     const promotion = this.#promotion.report(this.#phase, this.#volume.contents);
     const diverged = (this.#divergence?.isFound ?? this.#volume.contents.isDiverged) || undefined;
-    return { ...progress, dataFormat: DATA_FORMAT, damage, verification: requested, promotion, diverged };
+    const holdsClients = this.#volume.hold && true;
+    return { ...progress, dataFormat: DATA_FORMAT, damage, verification: requested, promotion, diverged, holdsClients };
+  }
+
+  /** Lets the clients in. Returns the reason if the request is rejected. */
+  async admitClients(clusterUid: string): Promise<string | undefined> {
+    if (clusterUid !== this.#options.recipient.clusterUid) return "this pod has other data";
+    if (this.#phase.kind !== "running" || this.#isStopping) return "no member is running here";
+    await this.#volume.endHold();
+    return undefined;
   }
 
   /** Begins to promote the volume's stopped member. Returns the reason if the request is rejected. */
@@ -274,7 +283,10 @@ export class MemberRun {
     await prepareNode(this.#options, node);
     await waitUntilPublished(node, () => this.#isStopping);
     if (this.#isStopping || this.#phase.kind !== "starting") return;
-    serveClients(this.#options, node, clientHttp);
+    const volume = this.#volume;
+    const isHeld = (): boolean =>
+      volume.hold === "Always" || (volume.hold === "WithAuth" && node.machine.auth.isEnabled);
+    serveClients(this.#options, node, clientHttp, volume.hold && isHeld);
     this.#phase = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
     // Keep the data that a restore replaced until the member is published, because it may still be needed.
     await node.published;

@@ -27,6 +27,7 @@ export class MemberVolume {
   readonly #recipient: PermitRecipient;
   readonly #logger: Logger;
   #lock: DiskLock | undefined;
+  #endingHold: Promise<void> | undefined;
 
   private constructor(folder: DataFolder, contents: VolumeContents, recipient: PermitRecipient, logger: Logger) {
     this.folder = folder;
@@ -84,6 +85,22 @@ export class MemberVolume {
     await replaceData(nodeDisk, this.folder, { keepsFormer });
     this.contents = await readVolume(nodeDisk, this.folder);
     this.#logger.info("replaced the member's data with the restored data");
+  }
+
+  /** When the member refuses its clients, according to the owner file. */
+  get hold(): Permit["holdsClients"] {
+    const { owner } = this.contents;
+    return owner.kind === "present" ? owner.content.permit.holdsClients : undefined;
+  }
+
+  /** Ends the hold for good. Concurrent calls share one write. */
+  async endHold(): Promise<void> {
+    const { owner } = this.contents;
+    if (owner.kind !== "present" || this.hold === undefined) return;
+    const permit = { ...owner.content.permit, holdsClients: undefined };
+    await (this.#endingHold ??= this.writeOwner({ ...owner.content, permit }).finally(() => {
+      this.#endingHold = undefined;
+    }));
   }
 
   async writeOwner(owner: OwnerFile): Promise<void> {

@@ -76,6 +76,8 @@ export interface IdentityResponse extends Pod, ProgressReport {
   readonly verification?: RequestedPass | undefined;
   /** Present while the volume holds a member of a standby with entries that its primary has lost. */
   readonly diverged?: true | undefined;
+  /** Present until the operator has admitted the clients to restored data. */
+  readonly holdsClients?: true | undefined;
   /** The promotion of the volume's stopped member, until the new cluster's member starts. */
   readonly promotion?: PromotionReport | undefined;
 }

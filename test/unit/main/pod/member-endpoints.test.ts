@@ -28,6 +28,7 @@ async function serve(
     offer: async () => undefined,
     verify: () => true,
     promote: () => undefined,
+    admit: async () => undefined,
     ...endpoints,
   });
   const handler = memberPeerHandler(endpointHandler, () => raft, onOperatorHost);
