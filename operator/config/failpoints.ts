@@ -39,6 +39,8 @@ export const FAILPOINTS = {
   "after-reset-peer-url": "a member has its usual peer URL again, at the end of a takeover",
   "after-start-replace": "the replacement member is a learner",
   "after-finish-replace": "the replacement member votes in place of the member that lost its disk",
+  "after-correct-users": "the users of restored data are corrected, but the member still refuses its clients",
+  "after-admit-clients": "the restored member serves its clients, but the status is not updated",
   "after-enable-auth": "authentication is enabled, but the status is not updated",
   "after-disable-auth": "authentication is disabled, but the status is not updated",
   "after-verify-data": "a member has begun to verify its data",

@@ -10,6 +10,8 @@ export interface AccountNames {
   readonly role: string;
   /** Whether the user is created with password authentication. */
   readonly hasPassword?: boolean;
+  /** The password of a new user. The default is a random one, which the one in the Secret replaces later. */
+  readonly password?: string | undefined;
 }
 
 /** The access types, in the order of etcd's Permission.Type. */
@@ -17,12 +19,25 @@ const ACCESS = ["Read", "Write", "ReadWrite"] as const;
 
 const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
 
+/** Lists the names of all users. */
+export async function listUsers({ auth }: Client): Promise<EtcdResult<readonly string[]>> {
+  const result = await toEtcdResult("listing the users", auth.userList({}, OPTIONS));
+  return result.ok ? succeeded(result.value.users) : result;
+}
+
+/** Reads a user's roles. They are undefined if the user does not exist. */
+export async function readRoles({ auth }: Client, user: string): Promise<EtcdResult<UserAccount["roles"]>> {
+  const result = await toEtcdResult(`reading user ${user}`, auth.userGet({ name: user }, OPTIONS));
+  if (result.ok) return succeeded(result.value.roles);
+  return result.failure.kind === "NotFound" ? succeeded(undefined) : result;
+}
+
 /** Reads a user and its role through a quorum. */
-export async function readAccount({ auth }: Client, { user, role }: AccountNames): Promise<EtcdResult<UserAccount>> {
-  const roleResult = await toEtcdResult(`reading role ${role}`, auth.roleGet({ role }, OPTIONS));
+export async function readAccount(client: Client, { user, role }: AccountNames): Promise<EtcdResult<UserAccount>> {
+  const roleResult = await toEtcdResult(`reading role ${role}`, client.auth.roleGet({ role }, OPTIONS));
   if (!roleResult.ok && roleResult.failure.kind !== "NotFound") return roleResult;
-  const userResult = await toEtcdResult(`reading user ${user}`, auth.userGet({ name: user }, OPTIONS));
-  if (!userResult.ok && userResult.failure.kind !== "NotFound") return userResult;
+  const roles = await readRoles(client, user);
+  if (!roles.ok) return roles;
   return succeeded({
     permissions: roleResult.ok
       ? roleResult.value.perm.map(({ permType, key, rangeEnd }) => ({
@@ -31,7 +46,7 @@ export async function readAccount({ auth }: Client, { user, role }: AccountNames
           rangeEnd: Buffer.from(rangeEnd).toString("hex"),
         }))
       : undefined,
-    roles: userResult.ok ? userResult.value.roles : undefined,
+    roles: roles.value,
   });
 }
 
@@ -60,7 +75,7 @@ interface ChangeCall {
 
 function startChange(
   { auth }: Client,
-  { user, role, hasPassword = false }: AccountNames,
+  { user, role, hasPassword = false, password }: AccountNames,
   change: AccountChange,
 ): ChangeCall {
   switch (change.kind) {
@@ -80,8 +95,7 @@ function startChange(
       return { description: `updating role ${role}`, call, alreadyAppliedKind: "NotFound" };
     }
     case "AddUser": {
-      // This random password is a placeholder, which is later replaced by the one in the Secret.
-      const credentials = hasPassword ? { password: newPassword() } : { options: { noPassword: true } };
+      const credentials = hasPassword ? { password: password ?? newPassword() } : { options: { noPassword: true } };
       const call = auth.userAdd({ name: user, ...credentials }, OPTIONS);
       return { description: `creating user ${user}`, call, alreadyAppliedKind: "Conflict" };
     }

@@ -38,6 +38,13 @@ export interface EtcdFailure {
 export type EtcdResult<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly failure: EtcdFailure };
 
+const TRANSIENT_KINDS: ReadonlySet<EtcdFailureKind> = new Set(["Unreachable", "NoQuorum", "TimedOut", "NotLeader"]);
+
+/** Checks whether a failure says nothing about the request, which may succeed if it is repeated. */
+export function isTransient({ kind }: EtcdFailure): boolean {
+  return TRANSIENT_KINDS.has(kind);
+}
+
 /** Returns a successful result. */
 export function succeeded<T>(value: T): EtcdResult<T> {
   return { ok: true, value };

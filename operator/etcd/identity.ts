@@ -53,6 +53,7 @@ export interface Identity extends FaultReport, ProgressReport {
   readonly site?: SiteReport;
   readonly promotion?: PromotionReport;
   readonly policy?: PolicyReport;
+  readonly holdsClients?: true;
   readonly peerChecks?: readonly PeerCheck[];
 }
 
@@ -104,6 +105,15 @@ export function requestVerification(
 /** Asks a waiting pod to prepare its volume for a failover in place. Its identity reports the result. */
 export function requestPromotion(peerUrl: string, request: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
   return post(`${peerUrl}/kvorum/v1/promote`, request, sendRequest);
+}
+
+/** Ends a member's hold on the clients of this incarnation's restored data. */
+export function requestAdmission(
+  peerUrl: string,
+  clusterUid: string,
+  sendRequest: PeerRequest,
+): Promise<DeliveryResult> {
+  return post(`${peerUrl}/kvorum/v1/admit`, { clusterUid }, sendRequest);
 }
 
 async function post(url: string, body: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
@@ -168,6 +178,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(typeof policy === "object" && policy !== null && { policy: parsePolicyReport(policy) }),
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
     ...(site && { site }),
+    ...(fields.holdsClients === true && { holdsClients: true }),
     ...(isPromotionReport(fields.promotion) && { promotion: fields.promotion }),
     ...parseProgressReport(fields),
     ...parseFaultReport(fields),

@@ -27,6 +27,11 @@ export interface Permit {
   readonly token: string;
   /** The time of issue, as RFC 3339. */
   readonly issuedAt: string;
+  /**
+   * For `Restore`, when the member refuses all clients but the operator until it is told to admit them: always, or
+   * while its data has authentication on.
+   */
+  readonly holdsClients?: "Always" | "WithAuth";
 }
 
 /** A permit with its signature, as it is sent to the pod. */

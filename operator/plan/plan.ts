@@ -1,5 +1,5 @@
 import { adopt, adoptObjects, finishAdoption } from "./cluster/lifecycle/adopt.ts";
-import { planDisableAuth, planEnableAuth } from "./cluster/authentication.ts";
+import { planAdmitClients, planDisableAuth, planEnableAuth } from "./cluster/authentication.ts";
 import { blockOnClusterIdMismatch } from "./cluster/membership/cluster-identity.ts";
 import { disarmFormerAlarm } from "./cluster/membership/corrupt-alarms.ts";
 import type { Decision } from "./cluster/decision.ts";
@@ -102,6 +102,7 @@ function planActive(observation: Observation, mode: ActiveMode): Decision {
 function planMember(observation: Observation): Decision {
   return (
     blockOnClusterIdMismatch(observation) ??
+    planAdmitClients(observation) ??
     finishAdoption(observation) ??
     followPartner(observation) ??
     planHibernation(observation) ??

@@ -66,6 +66,8 @@ export const EVENT_REASONS = {
     meaning: "no majority of the voters is healthy; the operator removes no member and deletes no volume",
   },
   LoginRequired: { type: "Warning", meaning: "authentication is enabled, and the operator cannot log in" },
+  ClientsAdmitted: { type: "Normal", meaning: "restored data has the right users, and serves its clients" },
+  UsersRemoved: { type: "Warning", meaning: "restored data had users whose EtcdUsers are gone or cannot be applied" },
   AuthenticationEnabled: { type: "Normal", meaning: "the operator enabled authentication" },
   AuthenticationDisabled: { type: "Normal", meaning: "the operator disabled authentication" },
   StandbyWithoutPrimary: { type: "Warning", meaning: "a primary that has a standby is being hibernated" },

@@ -1,5 +1,5 @@
 import { failpoint } from "../../config/failpoint.ts";
-import type { EtcdFailure, EtcdFailureKind } from "../../etcd/etcd-failure.ts";
+import { isTransient, type EtcdFailure } from "../../etcd/etcd-failure.ts";
 import { isFault } from "../../kube/kube-error.ts";
 import { userKind } from "../../kube/kvorum-kinds.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
@@ -139,8 +139,8 @@ export class EtcdUserController {
     return writeFromStandby(this.#dependencies, user, withoutPart(user.status?.fromStandby, part));
   }
 
-  #reportEtcdFailure(user: EtcdUser, { kind, message }: EtcdFailure): Promise<WorkResult> {
-    return this.#reportNotReady(user, TRANSIENT_FAILURES.has(kind) ? "ClusterUnavailable" : "ChangeRefused", message);
+  #reportEtcdFailure(user: EtcdUser, failure: EtcdFailure): Promise<WorkResult> {
+    return this.#reportNotReady(user, isTransient(failure) ? "ClusterUnavailable" : "ChangeRefused", failure.message);
   }
 
   async #recordUser(user: EtcdUser, cluster: EtcdCluster): Promise<void> {
@@ -246,9 +246,6 @@ function readyMessage(user: EtcdUser, { metadata, spec, status }: EtcdCluster): 
     ? `${text}; authentication is not enabled yet in EtcdCluster ${metadata.name}`
     : `${text}; spec.auth of EtcdCluster ${metadata.name} does not enable authentication`;
 }
-
-/** Failures that resolve without intervention. */
-const TRANSIENT_FAILURES: ReadonlySet<EtcdFailureKind> = new Set(["Unreachable", "NoQuorum", "TimedOut", "NotLeader"]);
 
 /** Describes what was changed outside the operator, based on the changes that revert it. */
 function describeDrift(changes: readonly AccountChange[]): string {

@@ -3,6 +3,7 @@ import { failed, type EtcdResult } from "../../etcd/etcd-failure.ts";
 import type { MemberClients } from "../../etcd/endpoint-clients.ts";
 import { comparePassword, ensurePassword, type PasswordMatch } from "../../etcd/password.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { pendingAccess } from "../../types/cluster/pending-access.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
 import { userName, userRole } from "../../types/user/user-names.ts";
@@ -89,6 +90,8 @@ async function withCluster<T>(
   cluster: EtcdCluster,
   request: Request<T>,
 ): Promise<EtcdResult<T>> {
+  // A stale EtcdUser could match a user that is about to be revoked, and would then count as right.
+  if (pendingAccess(cluster)) return failed("Unreachable", "the operator is correcting the users of restored data");
   const { statefulSet, pods } = clusterObjects(dependencies.informers, cluster);
   const endpoints = pods
     .map(({ ordinal, pod }) => ({ pod, isReady: observedPod(ordinal, pod, cluster, statefulSet).ready }))

@@ -24,12 +24,17 @@ export function observeUser(
     cluster,
     isReserved: allowedPeerNames(user.spec.clusterRef.name).includes(userName(user)),
     conflictingUser: accountOwner?.metadata.uid === user.metadata.uid ? undefined : accountOwner?.metadata.name,
-    desired: {
-      permissions: keyPermissions(user.spec.permissions),
-      roles: [userRole(user.metadata.name), ...(user.spec.roles ?? [])],
-    },
+    desired: desiredAccount(user.metadata.name, user.spec),
     hasSecret: cluster !== undefined && hasUserSecret(dependencies, user, cluster),
   };
+}
+
+/** Returns the account that the EtcdUser of this name asks for. */
+export function desiredAccount(
+  etcdUser: string,
+  { permissions, roles = [] }: Pick<EtcdUser["spec"], "permissions" | "roles">,
+): UserObservation["desired"] {
+  return { permissions: keyPermissions(permissions), roles: [userRole(etcdUser), ...roles] };
 }
 
 /** Returns the EtcdCluster that an EtcdUser refers to. */

@@ -1,6 +1,22 @@
-import { RETRY_MS, wait } from "./make-decision.ts";
+import { RETRY_MS, act, wait } from "./make-decision.ts";
 import type { Decision } from "./decision.ts";
 import type { Observation } from "./observation.ts";
+
+/**
+ * Plans to correct the users of restored data, and to admit its clients. The rule comes before all others, because the
+ * clients are waiting. It needs no healthy member: an alarm from the snapshot does not keep users from being changed.
+ */
+export function planAdmitClients({ cluster: { auth }, pods, recorded }: Observation): Decision | undefined {
+  for (const { name, uid, process } of pods) {
+    if (process.kind !== "Running" || process.isLearner || process.clusterId !== recorded.clusterId) continue;
+    const holdsClients = process.holdsClients === true;
+    if (!holdsClients && auth?.isAccessPending !== true) continue;
+    const message = `applying the EtcdUsers and spec.auth to the data of ${name}`;
+    const step = { kind: "AdmitClients", pod: name, podUid: uid, holdsClients } as const;
+    return act(step, "ChangingAuthentication", message, recorded.operation);
+  }
+  return undefined;
+}
 
 /**
  * Plans to disable authentication if `spec.auth` requests that. The planner tries this rule before the rollout, because

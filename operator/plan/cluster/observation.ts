@@ -140,6 +140,8 @@ export interface Authentication {
   readonly isFromStandby?: boolean;
   /** An EtcdUser of the cluster that is not ready. Enabling authentication would lock its application out. */
   readonly unreadyUser?: string;
+  /** Whether the status records restored data whose users have yet to be corrected. */
+  readonly isAccessPending?: boolean;
 }
 
 /** The state of an EtcdCluster's deletion. */

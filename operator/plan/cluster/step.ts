@@ -50,6 +50,7 @@ export type Step =
   | StartReplace
   | FinishReplace
   | Switchover
+  | AdmitClients
   | EnableAuth
   | DisableAuth
   | VerifyData
@@ -323,6 +324,15 @@ export interface FinishReplace {
   readonly memberId: HexId;
   readonly successorId: HexId;
   readonly ordinal: number;
+}
+
+/** Correct the users and the authentication of the pod's restored data, and then let it serve its clients. */
+export interface AdmitClients {
+  readonly kind: "AdmitClients";
+  readonly pod: string;
+  readonly podUid: string;
+  /** False for a member that has admitted them already, or whose release cannot hold them. */
+  readonly holdsClients: boolean;
 }
 
 /** Create the user root and enable authentication. The operator's certificate logs in as that user. */

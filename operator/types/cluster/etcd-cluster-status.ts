@@ -1,3 +1,4 @@
+import { PENDING_ACCESS } from "./pending-access.ts";
 import { CONDITIONS } from "../condition.ts";
 import { MAINTENANCE_STATUS } from "../cluster-spec/maintenance-schema.ts";
 import { referenceTo } from "../schema/reference.ts";
@@ -297,13 +298,14 @@ export const ETCD_CLUSTER_STATUS = {
     auth: {
       type: "object",
       description:
-        "The state of authentication. The operator checks it if spec.auth is set, and before it disables TLS.",
+        "The state of authentication. The operator checks it if spec.auth is set, before it disables TLS, and before a restore in place.",
       required: ["enabled"],
       properties: { enabled: flag("Whether authentication is enabled.") },
     },
     authFromStandby: flag(
       "True from the time as a standby until spec.auth.enabled has matched the new primary's data. Meanwhile, the operator does not apply that field.",
     ),
+    pendingAccess: PENDING_ACCESS,
     operation: OPERATION,
     members: {
       type: "array",

@@ -33,6 +33,8 @@ export interface RunningMember extends FaultReport, ProgressReport {
   readonly dataFormat?: number;
   readonly policy?: PolicyReport;
   readonly site?: SiteReport;
+  /** Present until the operator has admitted the clients to the member's restored data. */
+  readonly holdsClients?: true;
   readonly revision: number;
   readonly raftTerm: number;
   /** The commit index. */

@@ -207,6 +207,7 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "FinalBackup":
     case "DeleteBackup":
     case "RemoveFinalizer":
+    case "AdmitClients":
     case "EnableAuth":
     case "DisableAuth":
     case "Defragment":

@@ -132,6 +132,7 @@ export function describeDecision({ step, reason }: Decision): string {
     case "FinalBackup":
     case "DeleteBackup":
     case "RemoveFinalizer":
+    case "AdmitClients":
     case "EnableAuth":
     case "DisableAuth":
     case "DeleteStatefulSet":

@@ -21,6 +21,7 @@ export function authHandlers(store: AuthStore): AuthHandlers {
     },
     userAdd: ({ name, options, password = "" }) => store.addUser({ name, options, hashedPassword: btoa(password) }),
     userChangePassword: ({ name, password }) => store.changePassword({ name, hashedPassword: btoa(password) }),
+    userList: () => ({ users: store.userNames }),
     userGet: ({ name }: { name: string }) => ({ roles: [...store.user(name).roles] }),
     userDelete: ({ name }: { name: string }) => store.deleteUser(name),
     userGrantRole: ({ user, role }: { user: string; role: string }) => store.grantRole(user, role),

@@ -2844,7 +2844,7 @@ spec:
                         - Retiring
                 auth:
                   type: object
-                  description: The state of authentication. The operator checks it if spec.auth is set, and before it disables TLS.
+                  description: The state of authentication. The operator checks it if spec.auth is set, before it disables TLS, and before a restore in place.
                   required:
                     - enabled
                   properties:
@@ -2854,6 +2854,24 @@ spec:
                 authFromStandby:
                   type: boolean
                   description: True from the time as a standby until spec.auth.enabled has matched the new primary's data. Meanwhile, the operator does not apply that field.
+                pendingAccess:
+                  type: object
+                  description: Present from the permit for restored data until its users and its authentication have been corrected. Meanwhile, a cluster with authentication refuses its clients.
+                  required:
+                    - life
+                    - keepsAuth
+                    - removesUsers
+                  properties:
+                    life:
+                      type: string
+                      maxLength: 4096
+                      description: The incarnation of the restored data.
+                    keepsAuth:
+                      type: boolean
+                      description: Whether the replaced data had authentication on.
+                    removesUsers:
+                      type: boolean
+                      description: Whether a user is deleted if an EtcdUser made it, and that EtcdUser no longer exists.
                 operation:
                   type: object
                   description: The operation in progress. The operator records it before acting, so that it can resume after a restart.

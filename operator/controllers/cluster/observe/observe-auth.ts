@@ -10,6 +10,8 @@ import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
 import { podModes, desiredTls } from "../../tls/observe-tls.ts";
 import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
+import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
+import { pendingAccess } from "../../../types/cluster/pending-access.ts";
 import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
 import { followsPartner } from "../../../types/cluster/partner-state.ts";
 
@@ -30,7 +32,7 @@ export interface AuthDependencies extends Pick<ControllerDependencies, "clock" |
 
 /**
  * Queries the members for whether authentication is enabled. It does so only if the planner needs the result: when the
- * spec configures authentication, or when TLS is about to be disabled. The operator authenticates with its client
+ * spec configures authentication, when a restore must keep it, or when TLS is about to be disabled. The operator authenticates with its client
  * certificate, so without TLS it could not even disable authentication.
  */
 export async function observeAuth(
@@ -49,7 +51,11 @@ export async function observeAuth(
     ? desired !== undefined || isDisablingTls || followsPartner(cluster)
     : desired === true;
   const mayBeStale = desired !== undefined && mayBeFromStandby(cluster);
-  if (!isNeeded && !mayBeStale) return undefined;
+  // Until then, the data says nothing about what its owner wants.
+  if (pendingAccess(cluster)) return { keepsTls: false, isAccessPending: true, isFromStandby: mayBeStale };
+  // The result must outlast the pods that a restore stops.
+  const mustKeep = (acceptsCertificates || status?.auth !== undefined) && isBeingReplaced({ informers }, cluster);
+  if (!isNeeded && !mayBeStale && !mustKeep) return undefined;
   const nowMs = clock.monotonicMs();
   const cached = cache.get(metadata.uid, nowMs);
   // An in-place restore replaces the data, so a result for another cluster ID does not apply.
@@ -84,6 +90,13 @@ export async function observeAuth(
 export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined): EtcdCluster {
   if (auth?.isEnabled === undefined) return cluster;
   return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isEnabled } } };
+}
+
+function isBeingReplaced({ informers }: Pick<ControllerDependencies, "informers">, cluster: EtcdCluster): boolean {
+  const isRequested = informers.restores
+    .byIndex(BY_CLUSTER_REF, keyOf(cluster))
+    .some(({ spec, status }) => spec.inPlace && status?.phase !== "Completed" && status?.phase !== "Failed");
+  return isRequested || cluster.status?.restoring !== undefined;
 }
 
 /** Checks whether the cached result may stand in for a query. */

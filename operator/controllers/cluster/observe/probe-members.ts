@@ -129,6 +129,7 @@ function runningProcess(identity: Identity, health: MemberHealth): Process {
       ...(space && { space }),
       ...(policy && { policy }),
       ...(site && { site }),
+      ...(identity.holdsClients && { holdsClients: true }),
       ...(lastEntry && { lastEntry }),
       ...(dataFormat !== undefined && { dataFormat }),
     };

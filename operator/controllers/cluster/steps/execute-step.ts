@@ -5,6 +5,7 @@ import { timestamp } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { restoreSeedVolume, isSeedRestoreStep } from "./restore-seed-volume.ts";
+import { admitClients } from "./admit-clients.ts";
 import { grantAdopt, grantJoin, grantSeed } from "./grant-permit.ts";
 import { recordStatus } from "./record-status.ts";
 import { changeMembers, DONE, type MemberStep, type StepOutcome } from "./member-steps.ts";
@@ -64,6 +65,8 @@ export async function executeStep(
       return endTakeOver(dependencies, cluster, step, observed);
     case "GrantJoin":
       return permitJoin(dependencies, cluster, step, observed);
+    case "AdmitClients":
+      return admitClients(dependencies, cluster, step, observed.objects);
     case "VerifyData":
       await verifyData(dependencies, cluster, step, observed.objects);
       await failpoint("after-verify-data");

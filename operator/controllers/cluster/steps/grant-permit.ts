@@ -3,6 +3,9 @@ import type { Permit } from "../../../etcd/permit.ts";
 import { isProbedExternal } from "../../../plan/cluster/member-pod.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
 import type { GrantAdopt, GrantJoin, GrantSeed } from "../../../plan/cluster/step.ts";
+import { accessToCorrect, restoredAuth } from "../../../plan/user/restored-auth.ts";
+import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
+import { pendingAccess, type PendingAccess } from "../../../types/cluster/pending-access.ts";
 import { incarnationOf } from "../../../types/cluster/incarnation.ts";
 import { timestamp } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
@@ -13,6 +16,8 @@ import { clusterPeers } from "../cluster-clients.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { peerEndpoint } from "../observe/probe-members.ts";
+import { currentRevocations } from "../../user/stored-revocations.ts";
+import { recordStatus } from "./record-status.ts";
 import { StepError } from "./step-error.ts";
 import type { Partner } from "../../../plan/cluster/partner/observed-partner.ts";
 
@@ -29,12 +34,24 @@ export async function grantSeed(
 ): Promise<void> {
   const ordinal = ordinalOfPod(cluster.metadata.name, pod) ?? 0;
   const initialCluster = [initialMember(cluster, ordinal)];
-  await send(
-    dependencies,
-    cluster,
-    { ...permitBase(dependencies, cluster, pod, podUid), mode, initialCluster },
-    objects,
-  );
+  const tls = podTlsMode(objects.pods.find((seed) => seed.pod.metadata.uid === podUid)?.pod);
+  // Without TLS, the operator manages no users.
+  const pending = mode === "Restore" && tls !== "Disabled" ? await recordAccess(dependencies, cluster) : undefined;
+  const holdsClients = pending && (restoredAuth(cluster, pending, tls) === true ? "Always" : "WithAuth");
+  const permit = { ...permitBase(dependencies, cluster, pod, podUid), mode, initialCluster };
+  await send(dependencies, cluster, { ...permit, ...(holdsClients && { holdsClients }) }, objects);
+}
+
+/** Records what has to be corrected in the seed's data, unless an earlier permit for that data has done so. */
+async function recordAccess(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+): Promise<PendingAccess | undefined> {
+  const recorded = pendingAccess(cluster);
+  if (recorded) return recorded;
+  const pending = accessToCorrect(cluster, await currentRevocations(dependencies, cluster));
+  if (pending) await recordStatus(dependencies, cluster, { pendingAccess: pending });
+  return pending;
 }
 
 /** Sends the permit that lets a pod restart the member on a volume that was adopted from an earlier EtcdCluster. */

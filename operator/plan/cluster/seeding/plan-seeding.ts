@@ -8,6 +8,7 @@ import { blockOnForeignClaims, restoreSeedVolume } from "./restore-seed-volume.t
 import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { disarmFormerAlarm } from "../membership/corrupt-alarms.ts";
 import { obstaclesAfterStop, reportObstacles } from "../lifecycle/node-obstacles.ts";
+import { planAdmitClients } from "../authentication.ts";
 import { preserveVolumes } from "./preserve-volumes.ts";
 import { regainQuorum, waitForQuorum } from "../membership/quorum-lost.ts";
 import { retireVolumes } from "./retire-volumes.ts";
@@ -36,10 +37,15 @@ export function planSeeding(observation: Observation, { phase, source }: Seeding
       return (
         blockOnClusterIdMismatch(observation) ??
         recordClusterId(observation) ??
+        planAdmitClients(observation) ??
         disarmFormerAlarm(observation, regainQuorum(observation) ?? waitForQuorum(observation))
       );
     case "Retire":
-      return blockOnClusterIdMismatch(observation) ?? retireVolumes(observation, must(replacement));
+      return (
+        blockOnClusterIdMismatch(observation) ??
+        planAdmitClients(observation) ??
+        retireVolumes(observation, must(replacement))
+      );
     case "RollBack":
       return rollBack(observation, must(replacement));
   }

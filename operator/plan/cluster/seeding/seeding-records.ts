@@ -95,11 +95,17 @@ function failoverInDescent({ seeding, restoring, lastFailover }: EtcdClusterStat
 export function rolledBackStatus({
   restoring,
   seeding: _seeding,
-  life: _life,
+  life,
+  pendingAccess,
   ...rest
 }: EtcdClusterStatus): EtcdClusterStatus {
   const { formerClusterID, formerLife } = must(restoring);
-  return { ...rest, clusterID: must(formerClusterID), ...(formerLife !== undefined && { life: formerLife }) };
+  return {
+    ...rest,
+    clusterID: must(formerClusterID),
+    ...(formerLife !== undefined && { life: formerLife }),
+    ...(pendingAccess && pendingAccess.life !== life && { pendingAccess }),
+  };
 }
 
 /** Returns the status of a replacement that has ended, which says where the replaced data is. */

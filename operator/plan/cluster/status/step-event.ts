@@ -16,6 +16,7 @@ const STEP_EVENTS: Readonly<Partial<Record<Step["kind"], EventReason>>> = {
   MoveLeader: "LeaderMoved",
   StartReplace: "ReplaceStarted",
   Switchover: "SwitchedOver",
+  AdmitClients: "ClientsAdmitted",
   EnableAuth: "AuthenticationEnabled",
   DisableAuth: "AuthenticationDisabled",
   VerifyData: "VerificationStarted",

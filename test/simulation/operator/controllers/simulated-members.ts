@@ -4,6 +4,8 @@ import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients
 import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
 import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
 import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
+import type { AuthStore } from "../../../../server/auth/auth-store.ts";
+import { faultStatus } from "../../../../server/rpc/fault-status.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { SimulatedFaults } from "./simulated-faults.ts";
 import { replicate } from "./simulated-replication.ts";
@@ -58,6 +60,8 @@ export interface Disk {
   isPromoted?: boolean;
   /** The revision at which that data starts. */
   preparedRevision?: number;
+  /** The users of restored data that has a permit. */
+  users?: AuthStore | undefined;
 }
 
 /** Returns the revision of the member on this volume. */
@@ -102,6 +106,8 @@ const FIELDS_OF_REPLACED_DATA = [
   "logTerm",
   "isUnreadable",
 ];
+/** A member whose image has this string in its name ignores the hold in its permit, as the last release does. */
+export const IMAGE_WITHOUT_HOLD = "nohold";
 
 /**
  * Simulates everything that the operator can query from members: the pods' processes, their disks and their Raft state.
@@ -133,6 +139,8 @@ export class SimulatedMembers {
   promotionError: string | undefined;
   /** Runs before a pod uses a permit. */
   onPermit: ((process: PodProcess, permit: Permit) => void) | undefined;
+  /** Returns the users in the restored data for which a pod gets its permit. Without it, there are none. */
+  restoredUsers: ((process: PodProcess) => AuthStore) | undefined;
   readonly #nowMs: () => number;
   readonly #promotions = new WeakMap<PodProcess, { state: string; error?: string; revision?: number }>();
   #raftCount = 0;
@@ -161,6 +169,12 @@ export class SimulatedMembers {
     return (
       member !== undefined && !raft.isPlainLearner(member.id) && raft.serves(member.id) && this.faults.isReady(process)
     );
+  }
+
+  /** Checks whether the pod's member refuses all clients but the operator. */
+  isHeld(process: PodProcess): boolean {
+    const hold = holdOf(process);
+    return hold === "Always" || (hold === "WithAuth" && this.raftOf(process)?.isAuthEnabled === true);
   }
 
   /** Executes the members' next background event, and returns its description. */
@@ -207,12 +221,21 @@ export class SimulatedMembers {
         return json(200, this.faults.verify(process, JSON.parse(body).request));
       case "/kvorum/v1/promote":
         return this.#beginPromotion(process, JSON.parse(body));
+      case "/kvorum/v1/admit":
+        return this.#admit(process, JSON.parse(body));
       case "/version":
         return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0" });
       default:
         return json(404, {});
     }
   };
+
+  #admit({ clusterUid, disk, image }: PodProcess, request): PeerResponse {
+    if (image.includes(IMAGE_WITHOUT_HOLD)) return json(404, {});
+    if (request.clusterUid !== clusterUid) return json(409, { error: "this pod has other data" });
+    disk.permit = { ...disk.permit, holdsClients: undefined };
+    return json(200, {});
+  }
 
   #beginPromotion(process: PodProcess, { memberId, etcdClusterId, seenRevision, bumpRevision }): PeerResponse {
     const { disk } = process;
@@ -283,6 +306,7 @@ export class SimulatedMembers {
         site: { ...process.site, ...raft?.siteOf(memberId) },
         dataFormat: disk.dataFormat ?? 1,
         lastEntry: lastEntry(disk),
+        holdsClients: holdOf(process) && true,
         space: this.space.report(memberId),
         policy: process.policy && {
           checksum: process.policy.file && hash("sha256", process.policy.file),
@@ -326,6 +350,7 @@ export class SimulatedMembers {
     if (permit.clusterUid !== clusterUid)
       return json(409, { error: "the permit is for another incarnation of the cluster" });
     this.onPermit?.(process, permit);
+    if (permit.mode === "Restore") disk.users = this.restoredUsers?.(process);
     if (hasPreparedRestore(process) && permit.mode === "Restore") {
       if (disk.isPromoted) delete disk.snapshot;
       else disk.history = disk.snapshot.history;
@@ -357,6 +382,7 @@ export class SimulatedMembers {
       const { history = disk.snapshot?.history ?? [], preparedRevision = history.length } = disk;
       const revisionOffset = preparedRevision - history.length;
       disk.raft = Object.assign(this.rafts.get(clusterUid), { history, revisionOffset });
+      if (disk.users) Object.assign(disk.raft, { users: disk.users });
       return true;
     }
     const candidates = this.allRafts.filter((other) => other.find(permit.memberId));
@@ -410,6 +436,8 @@ export class SimulatedMembers {
         this.calls.push(name);
         const member = endpoints.flatMap((endpoint) => this.#memberAt(endpoint, hasCertificate) ?? [])[0];
         if (!member) throw new RpcError(Code.UNAVAILABLE, `no connection to ${endpoints.join(", ")}`);
+        if (member.isHeld && (!isRoot || ["memberAdd", "addStandby", "replace"].includes(name)))
+          throw new RpcError(...faultStatus["clients-held"]);
         if (name !== "status" && member.raft.isServing && !member.raft.serves(member.id)) throw noLeader();
         // As in etcd, a read needs a leader before its credentials are checked.
         if (isRoot || !member.raft.isAuthEnabled) return handle(member, request);
@@ -489,7 +517,14 @@ export class SimulatedMembers {
     const id = process?.disk.memberId;
     if (!raft || id === undefined || !raft.find(id)) return undefined;
     const revision = revisionOf(process.disk) - (process.disk.unappliedWrites ?? 0);
-    return { raft, id, revision, release: process.release, quotaBytes: process.quotaBytes };
+    return {
+      raft,
+      id,
+      revision,
+      release: process.release,
+      quotaBytes: process.quotaBytes,
+      isHeld: this.isHeld(process),
+    };
   }
 }
 
@@ -500,7 +535,12 @@ function hasPreparedRestore({ clusterUid, disk }: PodProcess): boolean {
   return disk.preparedFor === clusterUid && disk.incarnation !== clusterUid;
 }
 
+function holdOf({ disk, image }: PodProcess): Permit["holdsClients"] {
+  return image.includes(IMAGE_WITHOUT_HOLD) ? undefined : disk.permit?.holdsClients;
+}
+
 interface TargetMember {
+  readonly isHeld?: boolean;
   readonly raft: SimulatedRaft;
   readonly id: HexId;
   readonly revision?: number | undefined;

@@ -1,6 +1,8 @@
 import { vi } from "vitest";
 import { EtcdUserController } from "../../../../../operator/controllers/user/etcd-user-controller.ts";
+import { ownerReference } from "../../../../../operator/resources/owned-metadata.ts";
 import { findCondition } from "../../../../../operator/types/condition.ts";
+import { REVOCATIONS_KEY, revocationsSecretName } from "../../../../../operator/types/user/revocations.ts";
 import { userRole } from "../../../../../operator/types/user/user-names.ts";
 import { authHandlers } from "../../../../support/operator/auth-handlers.ts";
 import { etcdRestore, etcdUser } from "../../../../support/operator/operator-objects.ts";
@@ -128,6 +130,29 @@ export class LoginCourse {
     if (!this.#raft.isCut) await this.cutLink();
     this.patch({ recovery: { member: "y-0", quorumLostAt: this.#status.quorumLostAt, attempt: 1, ...request } });
     await this.#waitUntilPrimary();
+  }
+
+  /** Records what the primary allowed at its fence, as the plugin does. Each user may read `/a`, unless it says otherwise. */
+  recordRevocations(allowed, fields = {}) {
+    const users = Object.entries(allowed).map(([name, { password, ...access }]) => {
+      return { name, password, access: { etcdUser: name, permissions: [{ access: "Read", key: "/a" }], ...access } };
+    });
+    const revocations = { quorumLostAt: this.#status.quorumLostAt, isAuthEnabled: true, users, ...fields };
+    const ownerReferences = [ownerReference(this.simulation.cluster("y"))];
+    const metadata = { name: revocationsSecretName("y"), namespace: "ns", ownerReferences };
+    this.simulation.objects.create("secrets", {
+      metadata,
+      data: { [REVOCATIONS_KEY]: btoa(JSON.stringify(revocations)) },
+    });
+  }
+
+  /** Whether a member of y runs as a voter, and lets clients in. */
+  get isServing() {
+    const { members } = this.simulation;
+    const isVoter = (process) => members.raftOf(process)?.find(process.disk.memberId)?.isLearner === false;
+    return members.processes
+      .values()
+      .some((process) => process.cluster === "y" && isVoter(process) && !members.isHeld(process));
   }
 
   /** Requests a switchover, and returns whether the operator has performed it. */

@@ -1,0 +1,127 @@
+import type { Client } from "../../../server/client/client.ts";
+import { changeAccount, listUsers, readAccount, readRoles } from "../../etcd/accounts.ts";
+import { isTransient, succeeded, type EtcdResult } from "../../etcd/etcd-failure.ts";
+import { ensurePassword, newPassword } from "../../etcd/password.ts";
+import { keyOf } from "../../kube/object-key.ts";
+import { accountChanges } from "../../plan/user/account-changes.ts";
+import { fromStandby, NO_PASSWORD } from "../../plan/user/from-standby.ts";
+import { narrowAccount } from "../../plan/user/narrow-account.ts";
+import {
+  userCorrections,
+  type DeclaredUser,
+  type UserCorrection,
+  type UserLimit,
+} from "../../plan/user/user-corrections.ts";
+import { isUserRecorded } from "../../plan/user/user-step.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { AllowedUser } from "../../types/user/revocations.ts";
+import { userName, userRole } from "../../types/user/user-names.ts";
+import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { currentRevocations } from "./stored-revocations.ts";
+import { BY_CLUSTER_OF_USER } from "./user-indexes.ts";
+import { desiredAccount, observeUser } from "./user-observation.ts";
+import { passwordDigest, storedPassword } from "./user-secret.ts";
+
+/** How many users are corrected at once. Their requests then share the member's syncs. */
+const MAX_CONCURRENT_USERS = 16;
+
+/** The member with the restored data. */
+export interface RestoredMember {
+  readonly client: Client;
+  /** Whether it has yet to admit its clients, so that none of them sees a user disappear for a moment. */
+  readonly holdsClients: boolean;
+  readonly removesUsers: boolean;
+}
+
+/** Corrects the users of restored data, and returns the names of those that have lost their access. */
+export async function correctUsers(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+  member: RestoredMember,
+): Promise<EtcdResult<readonly string[]>> {
+  const { client, removesUsers } = member;
+  const names = await listUsers(client);
+  if (!names.ok) return names;
+  const stored = await inBatches(names.value, (name) => readRoles(client, name));
+  if (!stored.ok) return stored;
+  const revocations = await currentRevocations(dependencies, cluster);
+  const corrections = userCorrections({
+    stored: new Map(names.value.map((name, index) => [name, stored.value[index] ?? []])),
+    declared: declaredUsers(dependencies, cluster),
+    limits: revocations && new Map(revocations.users.map((user) => [user.name, limitOf(user)])),
+    removesUsers,
+  });
+  // The deletions come first, because the role of a deleted user may now be another one's.
+  const deletions = corrections.filter(({ kind }) => kind === "Delete");
+  const deleted = await inBatches(deletions, (correction) => deleteAccount(client, correction));
+  if (!deleted.ok) return deleted;
+  const changes = corrections.filter((correction) => correction.kind !== "Delete");
+  const refused = await inBatches(changes, async (correction) => {
+    const result = await changeUser(member, correction);
+    if (result.ok) return succeeded(undefined);
+    return isTransient(result.failure) ? result : deleteAccount(client, correction);
+  });
+  return refused.ok ? succeeded([...deleted.value, ...refused.value].filter((name) => name !== undefined)) : refused;
+}
+
+function declaredUsers(dependencies: ControllerDependencies, cluster: EtcdCluster): ReadonlyMap<string, DeclaredUser> {
+  const declared = new Map<string, DeclaredUser>();
+  for (const user of dependencies.informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster))) {
+    const { desired, isReserved, conflictingUser } = observeUser(dependencies, user, cluster);
+    if (user.metadata.deletionTimestamp !== undefined || isReserved || conflictingUser !== undefined) continue;
+    const stale = fromStandby(user, cluster, passwordDigest(dependencies, user) ?? NO_PASSWORD);
+    const hasPassword = user.spec.login === "Password";
+    const setsPassword = hasPassword && stale?.password === undefined;
+    declared.set(userName(user), {
+      role: userRole(user.metadata.name),
+      isRecorded: isUserRecorded(user, cluster),
+      hasPassword,
+      desired: stale?.generation === undefined ? desired : undefined,
+      // Without a Secret, no password is right.
+      password: setsPassword ? storedPassword(dependencies, user) || newPassword() : undefined,
+    });
+  }
+  return declared;
+}
+
+function limitOf({ access, password }: AllowedUser): UserLimit {
+  return { account: access && desiredAccount(access.etcdUser, access), password };
+}
+
+async function changeUser(
+  { client, holdsClients }: RestoredMember,
+  correction: Exclude<UserCorrection, { readonly kind: "Delete" }>,
+): Promise<EtcdResult<unknown>> {
+  const { kind, user, account, hasPassword, password } = correction;
+  // No request shows whether a user has a password, and an earlier user of this name may have had one.
+  if (kind === "Apply" && holdsClients && (!hasPassword || password !== undefined)) {
+    const deleted = await changeAccount(client, correction, [{ kind: "DeleteUser" }]);
+    if (!deleted.ok) return deleted;
+  }
+  const current = await readAccount(client, correction);
+  if (!current.ok) return current;
+  const desired = account && (kind === "Apply" ? account : narrowAccount(current.value, account));
+  const changed = await changeAccount(client, correction, desired ? accountChanges(desired, current.value) : []);
+  // A new user has got its password.
+  return changed.ok && password !== undefined && current.value.roles ? ensurePassword(client, user, password) : changed;
+}
+
+async function deleteAccount(client: Client, names: UserCorrection): Promise<EtcdResult<string>> {
+  const deleted = await changeAccount(client, names, [{ kind: "DeleteUser" }, { kind: "DeleteRole" }]);
+  return deleted.ok ? succeeded(names.user) : deleted;
+}
+
+/** Stops after the first batch with a failure. */
+async function inBatches<Item, Value>(
+  items: readonly Item[],
+  request: (item: Item) => Promise<EtcdResult<Value>>,
+): Promise<EtcdResult<readonly Value[]>> {
+  const values: Value[] = [];
+  for (let start = 0; start < items.length; start += MAX_CONCURRENT_USERS) {
+    for (const result of await Promise.all(items.slice(start, start + MAX_CONCURRENT_USERS).map(request))) {
+      if (!result.ok) return result;
+      values.push(result.value);
+    }
+  }
+  return succeeded(values);
+}
