@@ -24,10 +24,13 @@ import {
 import { failoverWarning } from "../standby/failover-warning.ts";
 import { fence, markReplaced } from "../standby/fence.ts";
 import { openPartner, readPartner, type Site } from "../standby/partner-site.ts";
+import { readAccess, type SiteAccess } from "../standby/read-access.ts";
+import { lateRevocations, recordRevocations, revocationPlan } from "../standby/revocations.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 
 interface Flags extends RecoveryFlags {
   readonly partnerContext?: string;
+  readonly keepLogins?: true;
 }
 
 /** The old site's Kubernetes is often down, and must not delay the failover. */
@@ -42,6 +45,10 @@ export function addFailover(program: Command, open: OpenSession): void {
     .description("make a standby the primary after the loss of its partner, and fence that partner")
     .argument("<standby>")
     .option("--partner-context <name>", "the kubeconfig context of the old primary; without it, nothing is fenced")
+    .option(
+      "--keep-logins",
+      "leave the users as the standby has them, even if the old primary has revoked their access",
+    )
     .option("--member <pod>", "the member to promote (default: the most recent intact one)")
     .option("--store <name>", `${STORE_HELP}; without it, the member is promoted on its volume`);
   addChangeFlags(command).action(async (name: string, flags: Flags) => {
@@ -66,7 +73,9 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
     throw new PluginError(`${partnerName(cluster)} still serves, and must be fenced first, but ${old}`);
   if (!isRefused) chooseSurvivor(cluster, flags.member);
   const store = flags.store === undefined ? undefined : await chooseStore(session, cluster.metadata.name, flags.store);
-  const lines = [...(await failoverWarning(session, cluster, store)), ...oldSiteState(site, old)];
+  const access = await readOldAccess(old, flags);
+  const revoked = await revocationPlan(site, access);
+  const lines = [...(await failoverWarning(session, cluster, store)), ...revoked, ...oldSiteState(site, old)];
   session.printNote(
     [`This makes ${cluster.metadata.name} the primary.`, ...lines, fencePlan(site, old, flags)].join("\n"),
   );
@@ -77,12 +86,22 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   try {
     const current = await awaitOutage(site, flags, ["SurvivorFound"]);
     const change = recoveryChange(session, current, chooseSurvivor(current, flags.member), store);
+    if (fenced) {
+      // The old site may have revoked more while the question was open.
+      const last = await readOldAccess(fenced, flags);
+      await recordRevocations({ session, cluster: current }, typeof last === "string" ? access : last);
+    }
     await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced) : change);
   } catch (error) {
     if (fenced) session.printNote(await liftAdvice(site, fenced, flags));
     throw error;
   }
   if (flags.wait && !flags.dryRun) printNext({ session, cluster: await rereadCluster(session, cluster) }, old, flags);
+}
+
+async function readOldAccess(old: OldSite, { keepLogins }: Flags): Promise<SiteAccess | string> {
+  if (keepLogins) return "--keep-logins is set";
+  return typeof old === "string" ? old : readAccess(old, { omitsStale: true, limits: OLD_SITE_LIMITS });
 }
 
 /** Marks the old site as soon as it has a successor. The new primary may take much longer to reach its size. */
@@ -119,6 +138,7 @@ async function fenceAfterwards(site: Site, old: OldSite, flags: Flags): Promise<
   if (!flags.yes) await confirm(session);
   await fence(old);
   if (cluster.status.clusterID !== undefined) await markReplaced(old, cluster.status.clusterID);
+  for (const line of await lateRevocations(site, await readOldAccess(old, flags))) session.printNote(line);
   printNext(site, old, flags);
 }
 

@@ -8,8 +8,8 @@ import { ignoreForbidden } from "../status/stale-status.ts";
 type Agreement = "Agrees" | "Differs" | "Unknown";
 
 /**
- * Says in sentences whether a standby's EtcdUsers and its `spec.auth` agree with its data. It reports the operator's last
- * comparison, because a standby without its primary cannot read users.
+ * Says in sentences where a standby's EtcdUsers and its `spec.auth` differ from its data. It reports the operator's last
+ * comparison, because a standby without its primary cannot read users. An agreement would say nothing about the primary.
  */
 export async function userAgreement(session: Session, cluster: EtcdCluster): Promise<readonly string[]> {
   const users = await session.list(userKind).catch(ignoreForbidden);
@@ -29,14 +29,10 @@ function describeUsers(users: readonly EtcdUser[]): readonly string[] {
     const names = groups.get(agreement)?.map(({ metadata }) => metadata.name);
     return names ? [`${text}: ${names.join(", ")}.`] : [];
   };
-  const exceptions = [
+  return [
     ...list("Differs", "These EtcdUsers differ from the standby's data"),
     ...list("Unknown", "It is unknown whether these EtcdUsers agree with the standby's data"),
   ];
-  if (!groups.has("Agrees")) return exceptions;
-  const subject = exceptions.length > 0 ? "The other" : "All";
-  const age = "at the last comparison, which can miss the primary's last five minutes";
-  return [...exceptions, `${subject} EtcdUsers agreed with the standby's data ${age}.`];
 }
 
 function agreementOf({ metadata, status }: EtcdUser): Agreement {

@@ -22,12 +22,14 @@ function addUser(name, reason, { cluster = "west", observedGeneration = 1 } = {}
 
 const question = async () => (await run("failover west")).stderr;
 
-test("a failover says that the standby's own EtcdUsers agree", async () => {
+test("a failover does not take the standby's own agreement for the primary's", async () => {
   loseThePrimary();
   addUser("elsewhere", "DiffersFromPrimary", { cluster: "other" });
   expect(await question()).toContain("The standby has no EtcdUsers.");
   addUser("shop", "UserReady");
-  expect(await question()).toMatch(/^All EtcdUsers agreed[^]*Continue\?/m);
+  const text = await question();
+  expect(text).not.toContain("agreed");
+  expect(text).toMatch(/still work, because --partner-context is not set[^]*Continue\?/);
 });
 
 test("a failover names the EtcdUsers that differ, and those that were not compared", async () => {
@@ -36,7 +38,7 @@ test("a failover names the EtcdUsers that differ, and those that were not compar
   addUser("gone", "DiffersFromPrimary");
   addUser("new", "ClusterUnavailable");
   addUser("shop", "UserReady");
-  expect(await question()).toMatch(/differ from the standby's data: gone\.\n.*unknown.*: changed, new\.\nThe other/);
+  expect(await question()).toMatch(/differ from the standby's data: gone\.\n.*unknown.*: changed, new\./);
 });
 
 test("a failover continues if the EtcdUsers may not be listed", async () => {

@@ -1,0 +1,75 @@
+import { isDeepStrictEqual } from "node:util";
+import { secretData } from "../../certificates/secret-data.ts";
+import { deleteObject } from "../../kube/delete-object.ts";
+import { secretKind } from "../../kube/kinds.ts";
+import { KubeError } from "../../kube/kube-error.ts";
+import { ownerReference } from "../../resources/owned-metadata.ts";
+import { REVOCATIONS_KEY, revocationsSecretName, type AllowedUser } from "../../types/user/revocations.ts";
+import { PluginError } from "../plugin-error.ts";
+import { ignoreForbidden } from "../status/stale-status.ts";
+import { partnerName } from "./failover-advice.ts";
+import type { Site } from "./partner-site.ts";
+import { readAccess, type SiteAccess } from "./read-access.ts";
+
+/** Says which access a failover takes away. A string is the reason why the old primary was not read. */
+export async function revocationPlan(site: Site, allowed: SiteAccess | string): Promise<readonly string[]> {
+  const other = partnerName(site.cluster);
+  if (typeof allowed === "string")
+    return [`Logins that ${other} has revoked since the last sync will still work, because ${allowed}.`];
+  return [
+    `The users keep only the access that the EtcdUsers of ${other} allow, and get their passwords. Users that no EtcdUser made stay.`,
+    ...(await differences(site, allowed)),
+  ];
+}
+
+/** Warns of what may be a revocation in a site that is fenced only now. The new primary may have changed it instead. */
+export async function lateRevocations(site: Site, allowed: SiteAccess | string): Promise<readonly string[]> {
+  const lines = typeof allowed === "string" ? [] : await differences(site, allowed);
+  const { name } = site.cluster.metadata;
+  const warning = `warning: ${name} has kept its logins. If ${partnerName(site.cluster)} has revoked these, do so in ${name} too:`;
+  return lines.length > 0 ? [warning, ...lines] : [];
+}
+
+/**
+ * Gives the standby's operator the access that the old primary allowed, for the current outage. Without it, this only
+ * removes the record of an earlier attempt.
+ */
+export async function recordRevocations({ session, cluster }: Site, allowed: SiteAccess | string): Promise<void> {
+  const key = session.key(revocationsSecretName(cluster.metadata.name));
+  try {
+    const earlier = await session.client.find(secretKind, key).catch(ignoreForbidden);
+    if (earlier) await deleteObject(session.client, secretKind, earlier, "same-object");
+    if (typeof allowed === "string") return;
+    const text = JSON.stringify({ quorumLostAt: cluster.status?.quorumLostAt, ...allowed });
+    // Blocking the cluster's deletion would need a further permission.
+    const metadata = { ...key, ownerReferences: [{ ...ownerReference(cluster), blockOwnerDeletion: false }] };
+    const secret = { metadata, data: secretData({ [REVOCATIONS_KEY]: text }) };
+    await session.client.create(secretKind, secret);
+  } catch (error) {
+    if (!(error instanceof KubeError)) throw error;
+    const remedy = "repeat the command, or pass --keep-logins to fail over without them";
+    throw new PluginError(`cannot record the revocations: ${error.message}: ${remedy}`, { cause: error });
+  }
+}
+
+/** Compares the EtcdUsers of the two sites. A standby without its primary cannot read the users in its data. */
+async function differences(site: Site, allowed: SiteAccess): Promise<readonly string[]> {
+  const other = partnerName(site.cluster);
+  const own = await readAccess(site, { omitsStale: false });
+  const list = (text: string, differs: (user: AllowedUser, old: AllowedUser | undefined) => boolean): string[] => {
+    const users = typeof own === "string" ? [] : own.users;
+    const names = users.filter((user) => differs(user, findUser(allowed, user))).map(({ name }) => name);
+    return names.length > 0 ? [`  ${text} in ${other}: ${names.join(", ")}`] : [];
+  };
+  const turnsAuthOn = allowed.isAuthEnabled && site.cluster.status?.auth?.enabled !== true;
+  return [
+    ...list("deleted", (_user, old) => !old),
+    ...list("another password", ({ password }, old) => (old?.password ?? password) !== password),
+    ...list("other permissions", ({ access }, old) => !isDeepStrictEqual(old?.access ?? access, access)),
+    ...(turnsAuthOn ? [`  authentication is on in ${other}`] : []),
+  ];
+}
+
+function findUser({ users }: SiteAccess, { name }: AllowedUser): AllowedUser | undefined {
+  return users.find((user) => user.name === name);
+}

@@ -1,0 +1,105 @@
+import { expect, test } from "vitest";
+import { etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
+
+const { east, west } = useTwoContexts();
+const quorumLostAt = "2026-01-01T00:00:00Z";
+const FAILOVER = "failover west --partner-context east -y --no-wait";
+const permissions = [{ access: "Read", prefix: "/app/" }];
+
+function addUser({ name: site, objects }, name, { password, status, ...spec } = {}) {
+  const login = password && { login: "Password" };
+  const user = objects.create("users", etcdUser({ clusterRef: { name: site }, permissions, ...login, ...spec }, name));
+  if (status) objects.setStatus("users", name, status);
+  const ownerReferences = [{ apiVersion: user.apiVersion, kind: "EtcdUser", name, uid: user.metadata.uid }];
+  if (password) objects.create("secrets", { metadata: { name, ownerReferences }, data: { password: btoa(password) } });
+}
+
+/** During the cut, east has deleted `gone`, changed the password of `app`, and turned authentication on. */
+function revokeInEast() {
+  const members = [{ name: "west-0", phase: "Running", healthy: false, survivor: { rank: 1, message: "has 9" } }];
+  const conditions = [condition("RecoveryPossible", "True", "SurvivorFound")];
+  west.create("Standby", { clusterID: "c1", quorumLostAt, members, conditions });
+  const auth = { enabled: true };
+  east.create("Primary", { clusterID: "c1", auth, conditions: [condition("Paused", "True", "Paused")] });
+  addUser(west, "gone");
+  addUser(west, "app", { password: "old" });
+  addUser(east, "app", { password: "new" });
+}
+
+function recorded() {
+  const { data } = west.objects.find("secrets", "west.revocations") ?? {};
+  return data && JSON.parse(atob(data["revocations.json"]));
+}
+
+const forbid = (site, resource, verb) =>
+  site.kube.fail((call) =>
+    call.resource.endsWith(resource) && call.verb === verb ? { kind: "status", code: 403 } : undefined,
+  );
+
+test("failover names the revocations, and records them before its request", async () => {
+  revokeInEast();
+  const { code, stderr } = await run(FAILOVER);
+  expect(stderr).toContain("  deleted in east: gone\n  another password in east: app\n  authentication is on in east");
+  expect([code, west.writes.map(({ verb }) => verb)]).toEqual([0, ["create", "patch"]]);
+  const app = { name: "app", password: "new", access: { etcdUser: "app", permissions, roles: [] } };
+  expect(recorded()).toEqual({ quorumLostAt, isAuthEnabled: true, users: [app] });
+});
+
+test("a deletion that waits for a quorum counts, and so does one just before the fence", async () => {
+  revokeInEast();
+  east.objects.patch("users", "app", { metadata: { finalizers: ["kvorum.io/user"] } });
+  east.after("patch", () => east.objects.delete("users", "app"));
+  await run(FAILOVER);
+  expect(recorded().users).toEqual([]);
+});
+
+test("what the old primary did not apply sets no limit", async () => {
+  revokeInEast();
+  const fromStandby = { clusterUID: "u", generation: 1, password: "digest" };
+  addUser(east, "stale", { password: "older", status: { fromStandby } });
+  const drifted = { ...condition("Ready", "False", "Drifted"), observedGeneration: 1 };
+  addUser(east, "drifted", { status: { conditions: [drifted] } });
+  addUser(east, "twin", { name: "app", status: { conditions: [condition("Ready", "False", "NameTaken")] } });
+  await run(FAILOVER);
+  expect(recorded().users.slice(1)).toEqual([{ name: "drifted" }, { name: "stale" }]);
+});
+
+test.each([
+  ["its EtcdUsers may not be listed", () => forbid(east, "etcdusers", "list")],
+  ["its passwords may not be read", () => forbid(east, "secrets", "get")],
+])("failover says that it revokes nothing, and continues, if %s", async (_title, prepare) => {
+  revokeInEast();
+  prepare();
+  const { code, stderr } = await run(FAILOVER);
+  expect([code, recorded(), stderr]).toEqual([0, undefined, expect.stringContaining("will still work, because")]);
+});
+
+test("the EtcdUsers of a cluster that is being deleted count for nothing", async () => {
+  revokeInEast();
+  east.objects.patch("clusters", "east", { metadata: { finalizers: ["kvorum.io/cluster"] } });
+  east.objects.delete("clusters", "east");
+  expect((await run(`${FAILOVER} --dry-run`)).stderr).toContain("will still work, because east is being deleted");
+});
+
+test("failover makes no request if it cannot record the revocations", async () => {
+  revokeInEast();
+  forbid(west, "secrets", "create");
+  const { code, stderr } = await run(FAILOVER);
+  expect([code, west.cluster.spec.recovery, stderr]).toEqual([1, undefined, expect.stringContaining("--keep-logins")]);
+});
+
+test("--keep-logins removes the record of an earlier attempt", async () => {
+  revokeInEast();
+  await run(FAILOVER);
+  expect([(await run(`${FAILOVER} --keep-logins`)).code, recorded()]).toEqual([0, undefined]);
+});
+
+test("a later fence names the differences, and changes no login", async () => {
+  revokeInEast();
+  const failedOver = { clusterID: "c1", lastFailover: { formerClusterID: "c1" }, partner: { role: "Primary" } };
+  west.report({ ...failedOver, quorumLostAt: null, conditions: SERVING });
+  const { stderr } = await run(FAILOVER);
+  expect(stderr).toContain("If east has revoked these, do so in west too:\n  deleted in east: gone");
+  expect(west.writes).toEqual([]);
+});
