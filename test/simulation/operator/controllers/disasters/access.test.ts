@@ -113,7 +113,7 @@ test("a new cluster keeps the users that it has no EtcdUsers for, and starts wit
 });
 
 test("a restore finishes with an image that cannot hold its clients, and corrects the users", async () => {
-  course = await AccessCourse.start({ image: { repository: `registry.example/${IMAGE_WITHOUT_HOLD}`, tag: "1" } });
+  course = await AccessCourse.start({ image: { repository: `registry.example/${IMAGE_WITHOUT_HOLD}` } });
   course.simulation.beforeReconcile = undefined;
   course.objects.delete("users", "x-a");
   await course.simulation.settle(AUTH_ON);
