@@ -129,7 +129,7 @@ function fail({ metadata: { name }, status }: EtcdCluster, { reason, message }: 
 function isComplete({ metadata, spec, status }: EtcdCluster): boolean {
   const isObserved = status?.observedGeneration === metadata.generation && status?.restoring === undefined;
   const hasAllMembers = status?.voters === spec.replicas && status.readyReplicas === spec.replicas;
-  return isObserved && hasAllMembers && isTrue(status.conditions, "Available");
+  return isObserved && hasAllMembers && !status.pendingAccess && isTrue(status.conditions, "Available");
 }
 
 /**

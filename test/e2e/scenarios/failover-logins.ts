@@ -5,14 +5,16 @@ import { AlarmRequest_AlarmAction, AlarmType } from "../../../server/proto/gen/r
 import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
+import { withCutLink } from "../harness/standby/site-link.ts";
 import { TwoSites } from "../harness/standby/two-sites.ts";
 
 const WAIT = { timeoutMs: 240_000, everyMs: 500 };
 const CALL = { timeoutMs: 5000 };
 const NEW_PASSWORD = "the new password";
+const LAST_PASSWORD = "the password that west never gets";
 
 export const scenario: Scenario = {
-  title: "a failover changes no login, and leaves the former members' alarms behind",
+  title: "a failover keeps the old primary's revocations, and leaves the former members' alarms behind",
   hasOwnStep: true,
   run: (test) =>
     TwoSites.run(test, async (two) => {
@@ -20,7 +22,7 @@ export const scenario: Scenario = {
       const oldPassword = await changeUsersInEast(two);
       await two.patch("west", { auth: { enabled: false } });
       await raiseAlarm(two, "east", "east-0");
-      await failOver(two);
+      await withCutLink(() => revokeInEast(two).then(() => failOver(two)));
       await checkLogins(two, oldPassword);
       await two.follow("auth-stale.md#make-the-spec-agree");
       await applyStaleUser(two);
@@ -30,8 +32,8 @@ export const scenario: Scenario = {
 
 async function prepareEast(two) {
   const spec = { clusterRef: { name: "east" }, permissions: [{ prefix: "/app/", access: "Read" }] };
-  await two.sites.east.applyKvorum("EtcdUser", "gone", spec);
-  await two.sites.east.kubectl("wait", "etcduser/gone", "--for=condition=Ready", "--timeout=2m");
+  for (const name of ["gone", "cut"]) await two.sites.east.applyKvorum("EtcdUser", name, spec);
+  await two.sites.east.kubectl("wait", "etcduser/gone", "etcduser/cut", "--for=condition=Ready", "--timeout=2m");
   // The harness provides the load balancers of three pods.
   await two.shell(
     "kubectl kvorum link east --context east --replicas 3 --dry-run | kubectl create --context east -f -",
@@ -69,11 +71,21 @@ async function changeUsersInEast(two) {
   const { east } = two.sites;
   two.test.check(await canRead(two, "gone"), "the copied user reads in west");
   const oldPassword = atob((await east.objects.secret("app")).data.password);
-  const patch = JSON.stringify({ data: { password: btoa(NEW_PASSWORD) } });
-  await east.kubectl("patch", "secret", "app", "--type=merge", `--patch=${patch}`);
+  await setPassword(east, NEW_PASSWORD);
   await east.kubectl("delete", "etcduser", "gone");
   await waitUntil("west has the new password", () => canLogIn(two, "west", NEW_PASSWORD), WAIT);
   return oldPassword;
+}
+
+function setPassword(site, password) {
+  const patch = JSON.stringify({ data: { password: btoa(password) } });
+  return site.kubectl("patch", "secret", "app", "--type=merge", `--patch=${patch}`);
+}
+
+/** These changes never reach west, because the link is cut. */
+async function revokeInEast({ sites: { east } }) {
+  await setPassword(east, LAST_PASSWORD);
+  await east.kubectl("delete", "etcduser", "cut", "--timeout=1m");
 }
 
 /** Raises the CORRUPT alarm for a pod's member, waits until west has it, and returns the member's ID. */
@@ -87,13 +99,14 @@ async function raiseAlarm(two, name, pod) {
 }
 
 async function failOver(two) {
-  await two.patch("east", { paused: true });
-  await two.sites.east.kubectl("wait", "etcdcluster/east", "--for=condition=Paused", "--timeout=1m");
-  await two.sites.east.kubectl("scale", "statefulset/east", "--replicas=0");
   await two.waitForReason("west", "RecoveryPossible", "SurvivorFound");
-  const { stdout, stderr } = await two.shell("kubectl kvorum failover west --timeout 5m");
-  two.test.check(stderr.includes("but authentication is on"), "the command says that spec.auth differs");
-  two.test.check(stdout.includes("AuthStale"), `its result says so too\n${stderr}${stdout}`);
+  const output = await two.follow("Fail over");
+  two.test.check(output.includes("but authentication is on"), "the command says that spec.auth differs");
+  two.test.check(
+    output.includes("deleted in east: cut, gone\n  another password in east: app"),
+    "it names the revocations",
+  );
+  two.test.check(output.includes("AuthStale"), `its result says that spec.auth is stale\n${output}`);
   await two.waitForReason("west", "Ready", "AuthStale");
   const root = await connectAsRoot(two, "west");
   two.test.check((await root.maintenance.alarm({}, CALL)).alarms.length === 0, "the new primary has no alarm");
@@ -111,9 +124,11 @@ function waitForUser(two, name, reason) {
 
 async function checkLogins(two, oldPassword) {
   const { test } = two;
-  for (const name of ["app", "gone"]) test.report((await waitForUser(two, name, "Stale")).message);
-  test.check(await canLogIn(two, "west", NEW_PASSWORD), "the new password works");
-  test.check(!(await canLogIn(two, "west", oldPassword)), "the old password does not");
+  for (const name of ["app", "gone", "cut"]) test.report((await waitForUser(two, name, "Stale")).message);
+  test.check(await canLogIn(two, "west", LAST_PASSWORD), "the password that was set during the cut works");
+  test.check(!(await canLogIn(two, "west", NEW_PASSWORD)), "the one before it does not");
+  test.check(!(await canLogIn(two, "west", oldPassword)), "neither does the one in west's Secret");
+  test.check(!(await canRead(two, "cut")), "the user that was deleted during the cut cannot read");
   test.check(!(await canRead(two, "gone")), "the deleted user cannot read");
   test.check(!(await canRead(two, "west-connection")), "neither can a client without a user");
 }

@@ -1,20 +1,25 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
+import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 
 const WRITES_PER_SECOND = 200;
 const MAX_WRITE_GAP_MS = 2000;
 const CALL_TIMEOUT_MS = 5000;
+const ATTEMPT_INTERVAL_MS = 100;
+const HELD = "still applying the users";
 
 /**
  * Enables and disables authentication under writes, using only the spec. An application whose EtcdUser already exists
  * keeps working. It has exactly the permissions of that EtcdUser until the EtcdUser is deleted.
  */
 export const scenario: Scenario = {
-  title: "turn authentication on with users, and off again",
+  title: "turn authentication on with users, off again, and restore a backup from before",
+  needsS3: true,
   run: async (test) => {
     const options = { writesPerSecond: WRITES_PER_SECOND };
     const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Optional" } }, options);
@@ -53,8 +58,67 @@ export const scenario: Scenario = {
       (await put(cluster, shopTls, "/shop/a")) === "done",
       "with authentication off, the deleted user can write again",
     );
+    await test.checkInvariants(cluster);
+    await checkRestores(test, cluster);
   },
 };
+
+/** The backup has authentication off, a user that is deleted later, and a permission that is revoked later. */
+async function checkRestores(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
+  const allow = (name: string, prefix: string) =>
+    test.applyKvorum("EtcdUser", name, { clusterRef: { name: "x" }, permissions: [{ access: "Write", prefix }] });
+  for (const name of ["shop", "gone"]) await allow(name, "/");
+  await test.kubectl("wait", "--for=condition=Ready", "etcduser/shop", "etcduser/gone", "--timeout=60s");
+  const [shop, gone] = [await test.certificate("shop", "x-client"), await test.certificate("gone", "x-client")];
+  const nobody = await test.certificate("x-connection", "x-client");
+  await test.applyKvorum("EtcdBackup", "open", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
+  await waitForVerifiedBackup(test, "open");
+  await allow("shop", "/shop/");
+  await test.kubectl("delete", "etcduser", "gone", "--timeout=60s");
+  await cluster.patch({ auth: { enabled: true } });
+  await cluster.waitFor("authentication is on", ({ status }) => status?.auth?.enabled === true);
+
+  const outcomes: { readonly atMs: number; readonly result: string }[] = [];
+  const restore = async (name: string, meanwhile: () => Promise<void>): Promise<void> => {
+    const ended = new AbortController();
+    const intruders = [shop, gone, nobody].map(async (tls) => {
+      for (; !ended.signal.aborted; await sleep(ATTEMPT_INTERVAL_MS))
+        outcomes.push({ result: await put(cluster, tls, "/other", 500).catch(String), atMs: performance.now() });
+    });
+    try {
+      await test.applyKvorum("EtcdRestore", name, {
+        clusterName: "x",
+        inPlace: true,
+        source: { backupRef: { name: "open" } },
+      });
+      await meanwhile();
+      await waitForCompletedRestore(test, name);
+    } finally {
+      ended.abort();
+      await Promise.all(intruders);
+    }
+    const writes = outcomes.filter(({ result }) => result === "done").length;
+    test.check(writes === 0, `${String(writes)} of ${String(outcomes.length)} forbidden writes to the pod succeeded`);
+    test.check((await put(cluster, shop, "/shop/a")) === "done", "the remaining user writes its own keys");
+  };
+
+  await restore("plain", async () => {});
+  const held = outcomes.filter(({ result }) => result.includes(HELD)).map(({ atMs }) => atMs);
+  test.report(`the restored member refused its clients for ${(Math.max(...held) - Math.min(...held)).toFixed(0)} ms`);
+
+  await test.operator.setFailpoint("after-correct-users");
+  await restore("interrupted", async () => {
+    try {
+      await cluster.waitFor("the permit is granted", ({ status }) => status?.pendingAccess !== undefined);
+      await test.operator.waitUntilKilled();
+      await cluster.deletePods(0);
+      const isHeld = async () => (await put(cluster, shop, "/shop/a", 500)).includes(HELD);
+      await waitUntil("the new pod refuses even a permitted write", isHeld);
+    } finally {
+      await test.operator.setFailpoint(undefined);
+    }
+  });
+}
 
 /** Requires TLS and enables authentication in one edit. The operator must apply them in the right order. */
 async function enableAuthentication(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
@@ -79,11 +143,17 @@ async function checkPodRecovery(test: TestCase, cluster: ClusterUnderTest): Prom
 }
 
 /** Writes a key with this certificate, and returns "done" or the error message. */
-async function put(cluster: ClusterUnderTest, tls: ClientTls, key: string): Promise<string> {
-  const address = (await cluster.pod(0)).status?.podIP ?? "";
+async function put(
+  cluster: ClusterUnderTest,
+  tls: ClientTls,
+  key: string,
+  timeoutMs = CALL_TIMEOUT_MS,
+): Promise<string> {
+  const address = (await cluster.pod(0)).status?.podIP;
+  if (!address) return "the pod has no address";
   const client = new Client({ endpoints: [`https://${address}:2379`], tls });
   try {
-    await client.kv.put({ key: Buffer.from(key) }, { timeoutMs: CALL_TIMEOUT_MS });
+    await client.kv.put({ key: Buffer.from(key) }, { timeoutMs });
     return "done";
   } catch (error) {
     return (error as Error).message;

@@ -3,6 +3,7 @@ import { etcdRestore } from "../../../../support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "../scenarios.ts";
 import { Simulation } from "../simulation.ts";
 import { AccessRule } from "./access-rule.ts";
+import { BrokenRule } from "./broken-rule.ts";
 import { loginOf, UserMoves } from "./user-moves.ts";
 
 const SOURCE = { snapshot: { storeRef: { name: "s" }, key: "old" } };
@@ -42,8 +43,12 @@ export class AccessCourse {
   async restore(target = { clusterName: "x", inPlace: true }, onRound = undefined) {
     const name = `r${++this.#restores}`;
     this.objects.create("restores", etcdRestore({ source: SOURCE, ...target }, name));
-    this.simulation.disturb = onRound;
     const isComplete = () => findCondition(this.objects.get("restores", name).status?.conditions, "Complete");
+    this.simulation.disturb = () => {
+      onRound?.();
+      if (this.waitingSeed && isComplete()?.status === "True")
+        throw new BrokenRule("access", `${name} is complete, although its cluster has not admitted its clients`);
+    };
     await this.simulation.runUntil(`${name} is complete`, () => isComplete()?.status === "True");
     this.simulation.disturb = undefined;
   }

@@ -1,4 +1,6 @@
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { AuthStore } from "../../../../../server/auth/auth-store.ts";
+import { DomainError } from "../../../../../server/base/domain-error.ts";
 import { seededRandom } from "../../../../../server/base/prng.ts";
 import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
 import { IMAGE_WITHOUT_HOLD } from "../simulated-members.ts";
@@ -110,6 +112,19 @@ test("a new cluster keeps the users that it has no EtcdUsers for, and starts wit
   });
   expect(course.users("copy").userNames).toEqual([MANUAL_USER, "root", "x-a", "x-b", "x-c"]);
   expect(course.login("x-b", "copy")).toEqual(course.login("x-b"));
+});
+
+test("a restore into a new cluster is not complete while the clients are refused", async () => {
+  course = await AccessCourse.start();
+  course.simulation.beforeReconcile = undefined;
+  const failing = vi.spyOn(AuthStore.prototype, "enable").mockImplementation(() => {
+    throw new DomainError("timeout");
+  });
+  onTestFinished(() => failing.mockRestore());
+  let rounds = 0;
+  const template = { replicas: 1, storage: { size: "1Gi" }, ...AUTH_ON };
+  await course.restore({ clusterName: "copy", template }, () => isHeld() && ++rounds === 20 && failing.mockRestore());
+  expect(hasAuth("copy")).toBe(true);
 });
 
 test("a restore finishes with an image that cannot hold its clients, and corrects the users", async () => {
