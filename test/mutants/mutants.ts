@@ -1,3 +1,4 @@
+import { ACCESS_MUTANTS } from "./lists/access.ts";
 import { COMMIT_MUTANTS } from "./lists/commits.ts";
 import { DISASTER_MUTANTS } from "./lists/disasters.ts";
 import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
@@ -23,5 +24,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...ETCD_PEER_MUTANTS,
   ...STORE_MUTANTS,
   ...DISASTER_MUTANTS,
+  ...ACCESS_MUTANTS,
   ...GUARD_MUTANTS,
 ];
