@@ -50,12 +50,6 @@ export async function readCatalogs(store: ObjectStore, cluster: ArchivedCluster)
   return folders.map((folder) => buildCatalog(folder, backups));
 }
 
-/** Returns the catalog of one timeline, which may have no segments yet. */
-export async function readCatalog(store: ObjectStore, timeline: Timeline): Promise<Catalog> {
-  const folder = (await listArchive(store, timeline)).find((other) => other.timeline.clusterId === timeline.clusterId);
-  return buildCatalog(folder ?? emptyFolder(timeline), await listBackups(store, backupPrefix(timeline)));
-}
-
 /**
  * Lists the folders of a cluster's timelines, and omits those without segments. To save memory, it reuses the objects
  * in `knownSegments` for unchanged segments.

@@ -4,7 +4,13 @@ import type { SnapshotSource } from "../../etcd/snapshot-source.ts";
 import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
 import { checkContent } from "./check-snapshot.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
-import { openMemberVolume, toVolumeError } from "./open-member-volume.ts";
+import { messageOf } from "../../../server/base/message-of.ts";
+import { NewerFormatError } from "../../../server/data-dir/data-folder-error.ts";
+import { dataFolder } from "../../../server/data-dir/data-folder.ts";
+import { readStoppedMember, type StoppedMemberData } from "../../../server/data-dir/restore/read-stopped-member.ts";
+import { beginCopy } from "../../../server/host/leveldb/begin-copy.ts";
+import { DiskError } from "../../../server/ports/disk-error.ts";
+import { JobError } from "../job/job-error.ts";
 import type { SnapshotSummary } from "./snapshot-summary.ts";
 import { spoolDatabase, type SpooledFile } from "./spool.ts";
 
@@ -66,4 +72,28 @@ async function readVolumeSnapshot(
     await spooled.file.close();
     throw error;
   }
+}
+
+/** Copies a stopped member's store to `scratch`, which the caller removes, and applies the rest of its WAL there. */
+async function openMemberVolume(
+  root: string,
+  scratch: string,
+  { disk, openMemberStore: openStore }: Pick<JobDependencies, "disk" | "openMemberStore">,
+): Promise<StoppedMemberData> {
+  const data = await readStoppedMember({ disk, folder: dataFolder(root, undefined), scratch, beginCopy, openStore });
+  if (!data) throw new JobError("VolumeEmpty", "the volume contains no member data");
+  return data;
+}
+
+/**
+ * Converts a failure to read a member's volume. Two failures are not the volume's: the pod's disk is full, or a newer
+ * release wrote the data.
+ */
+function toVolumeError(error: unknown): Error {
+  if (error instanceof DiskError && error.isFull) return error;
+  if (error instanceof JobError && error.code === "VolumeEmpty") return error;
+  const reason = messageOf(error);
+  if (error instanceof NewerFormatError)
+    return new JobError("Foreign", `the operator is too old to read the volume: ${reason}`, { cause: error });
+  return new JobError("VolumeUnreadable", `the volume cannot be read: ${reason}`, { cause: error });
 }

@@ -100,7 +100,7 @@ function taskAccess(store: EtcdBackupStore, { purpose }: BackupTask): StoreAcces
 }
 
 /** Adds a member's volume, which the pod only reads, to its volumes and mounts. */
-export function withClaim(access: StoreAccess, claimName: string): StoreAccess {
+function withClaim(access: StoreAccess, claimName: string): StoreAccess {
   return {
     ...access,
     // The claim itself is not marked read-only, because after a node failure the file system must replay its journal

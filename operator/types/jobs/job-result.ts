@@ -22,12 +22,6 @@ export type JobResult =
   | { readonly ok: true; readonly command: "archive-verify"; readonly revision: number }
   | FailedResult;
 
-/** The term of the last entry in a member's log, and the revision that applying the whole log leads to. */
-export interface LogEnd {
-  readonly term: number;
-  readonly revision: number;
-}
-
 /**
  * The result of a successful rehearsal (a test restore): the backup was restored, had the expected hash, and was served
  * by a member.

@@ -12,6 +12,8 @@ const DELIBERATE_CHANGES: readonly RegExp[] = [
   /^(?:flag|default) .* --value-files\b/,
   /^(?:flag|default) .* --connection-threads\b/,
   /^feature-gate ConsensusThread$/,
+  /^(?:command|flag) kvorum-operator archive-append\b/,
+  /^crd v1alpha1\/EtcdCluster\.status\.archiveTail\b/,
   // Only a member gets an answer other than 404.
   /^route (?:pod-)?peer \/kvorum\/records\/$/,
 ];

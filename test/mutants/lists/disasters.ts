@@ -76,7 +76,7 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     name: "disaster-advise-adoption",
     rule: "The status does not advise an adoption beside a primary.",
     file: `${PARTNER}/second-primary.ts`,
-    find: 'ADVICE_REASONS.has(reason) && !wasStandby ? "PartnerIsPrimary" : undefined',
+    find: 'advisesStart && !wasStandby ? "PartnerIsPrimary" : undefined',
     replace: "undefined",
     tests: EXPLORATION,
   },
@@ -115,9 +115,9 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
   {
     name: "failover-behind",
     rule: "A failover in place leaves no intact member's writes behind.",
-    file: `${PARTNER}/promote-volume.ts`,
-    find: "isAhead(process, chosen.process)",
-    replace: "false",
+    file: "operator/plan/cluster/seeding/begin-recovery.ts",
+    find: "!isAhead(process, chosen.process)",
+    replace: "true",
     tests: FAILOVER,
   },
   {
@@ -131,9 +131,9 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
   {
     name: "failover-uncompared",
     rule: "A failover keeps the volumes that it could not compare.",
-    file: DELETION,
-    find: "if (promotion && !promotion.compared.includes(claim.ordinal))",
-    replace: "if (false)",
+    file: "operator/plan/cluster/seeding/member-snapshots.ts",
+    find: "promotion.compared.includes(ordinal)",
+    replace: "true",
     tests: EXPLORATION,
   },
   {

@@ -34,14 +34,6 @@ export function lostQuorumWorlds(size: number): readonly World[] {
  * Returns the recovery as the operator observes it. Every member is at revision 1, so a stale backup is at revision 0.
  */
 export function observedRecovery({ ordinal: survivor, isCurrent, backups, volumes }: ModelRecovery): Recovery {
-  const snapshot = (ordinal, fromVolume, state) => {
-    const fields = { ordinal, fromVolume, name: `b-${ordinal}`, raftTerm: 1, raftIndex: 1, message: "" };
-    return {
-      ...fields,
-      revision: state === "Stale" ? 0 : 1,
-      state: ["Stale", "Ended"].includes(state) ? "Verified" : state,
-    };
-  };
   const snapshots = [backups, volumes].flatMap((states) =>
     states.flatMap((state, ordinal) =>
       ["None", "Unwanted"].includes(state) ? [] : [snapshot(ordinal, states === volumes, state)],
@@ -150,4 +142,13 @@ export function checkVolumesBackedUp({ recovery, slots, recorded }: World): void
 
 function runningMembers(world: World): readonly number[] {
   return world.members.filter((member) => isAlive(world, member)).map(({ ordinal }) => ordinal);
+}
+
+function snapshot(ordinal, fromVolume, state) {
+  const fields = { ordinal, fromVolume, name: `b-${ordinal}`, raftTerm: 1, raftIndex: 1, message: "" };
+  return {
+    ...fields,
+    revision: state === "Stale" ? 0 : 1,
+    state: ["Stale", "Ended"].includes(state) ? "Verified" : state,
+  };
 }

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { noDataMessage } from "../../../../../../operator/plan/cluster/takeover/give-back.ts";
-import { takeOver } from "../../../../../../operator/plan/cluster/takeover/take-over.ts";
+import { takeOver as takeOverRule } from "../../../../../../operator/plan/cluster/takeover/take-over.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
 
-const planTakeOver = (observation) => takeOver(observation, observation.takeOver);
+const planTakeOver = (observation) => takeOverRule(observation, observation.takeOver);
 
 const SILENT = { kind: "Silent", message: "does not respond" };
 const WAIT = { kind: "Wait" };

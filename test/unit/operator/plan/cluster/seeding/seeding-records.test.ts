@@ -1,0 +1,46 @@
+import { expect, test } from "vitest";
+import {
+  begunStatus,
+  committedStatus,
+  rolledBackStatus,
+} from "../../../../../../operator/plan/cluster/seeding/seeding-records.ts";
+
+/** Cluster b came from a failover of cluster a. */
+const SERVING = {
+  clusterID: "b",
+  life: "u.first",
+  lineage: { cause: "Failover", parent: { clusterID: "a", revision: 100 } },
+  lastFailover: { formerClusterID: "a", revision: 100 },
+};
+const begin = (cause, parent) =>
+  begunStatus({ metadata: { uid: "u" }, status: SERVING }, [0], { cause, parent, fields: { restoreUID: "r" } }, 0);
+
+test.each([
+  [
+    "a failover names its former cluster",
+    "Failover",
+    { clusterID: "b", revision: 7 },
+    { formerClusterID: "b", revision: 7 },
+  ],
+  ["a recovery still descends from the failover", "Recovery", { clusterID: "b", revision: 7 }, SERVING.lastFailover],
+  [
+    "a kept copy has its own revision",
+    "Recovery",
+    { clusterID: "a", revision: 90 },
+    { formerClusterID: "a", revision: 90 },
+  ],
+  [
+    "a copy of a still earlier cluster does not descend from it",
+    "Recovery",
+    { clusterID: "z", revision: 5 },
+    undefined,
+  ],
+  ["a restore ends it", "Restore", { clusterID: "b", revision: 7 }, undefined],
+])("the descent is committed with the cluster ID: %s", (_, cause, parent, lastFailover) => {
+  const status = committedStatus(begin(cause, parent), "c");
+  expect([status.clusterID, status.lineage, status.lastFailover]).toEqual(["c", { cause, parent }, lastFailover]);
+});
+
+test("a rollback leaves nothing of the replacement", () => {
+  expect(rolledBackStatus(begin("Failover", { clusterID: "b", revision: 7 }))).toStrictEqual(SERVING);
+});
