@@ -141,8 +141,8 @@ async function setClusterFinalizer(
  * a drain has already evicted another pod.
  *
  * If the eviction is refused, a pod whose container is not running is deleted anyway. The budget protects nothing in
- * that case, and without a quorum it would forbid the restart that may fix the cluster. A pod of a cluster that is
- * being deleted is also deleted anyway.
+ * that case, and without a quorum it would forbid the restart that may fix the cluster. A pod is also deleted anyway if
+ * its cluster is being deleted, or has stopped for a replacement of its data.
  */
 async function deletePod(
   { client }: ControllerDependencies,
@@ -151,7 +151,9 @@ async function deletePod(
 ): Promise<StepOutcome> {
   const found = objects.pods.find(({ pod }) => pod.metadata.uid === uid);
   const refusal = found && (await evictPod(client, found.pod));
-  if (found && refusal !== undefined && (podFailureReason(found.pod) !== undefined || observation.cluster.deletion)) {
+  const { cluster, replacement, recorded } = observation;
+  const isStopped = cluster.deletion !== undefined || (replacement !== undefined && recorded.clusterId === undefined);
+  if (found && refusal !== undefined && (podFailureReason(found.pod) !== undefined || isStopped)) {
     await deleteObject(client, podKind, found.pod, "same-object");
     return DONE;
   }
