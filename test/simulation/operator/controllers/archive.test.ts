@@ -7,7 +7,6 @@ import {
   etcdRestore,
   VOLUME,
 } from "../../../support/operator/operator-objects.ts";
-import { setVolumes } from "./archive-scenarios.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
@@ -16,7 +15,7 @@ let simulation;
 beforeEach(async () => {
   simulation = await Simulation.start();
   await createHealthyCluster(simulation);
-  simulation.environment.jobs.archives.histories.set(simulation.members.allRafts[0], []);
+  simulation.environment.jobs.stores.archives.set(simulation.members.allRafts[0], []);
 });
 afterEach(() => simulation.stop());
 
@@ -143,17 +142,15 @@ test("keeps the archiver during an in-place restore, and records the end of the 
   const { clusterID } = simulation.cluster().status;
   const { uid } = simulation.objects.get("deployments", "h-archiver").metadata;
   simulation.objects.create("backups", etcdBackup());
-  setVolumes(simulation, [9, 9], [12, 12], [12, 12]);
   simulation.objects.create("restores", etcdRestore({ clusterName: "x", inPlace: true }));
   const restore = () => simulation.objects.get("restores", "r").status;
   await simulation.runUntil("it is restored", () => restore()?.phase === "Completed");
-  expect(restore().message).toMatch(/\. The archive has the previous data up to revision 12$/);
   await simulation.advanceDays(0.001);
   expect(simulation.objects.get("deployments", "h-archiver").metadata.uid).toBe(uid);
   await reportArchiveState({});
   await simulation.advanceDays(0.001);
   expect([scheduleStatus().archive.previous, scheduleStatus().archive.lastGap]).toEqual([
-    { clusterID, revision: 12 },
+    { clusterID, revision: WINDOW.revision },
     undefined,
   ]);
 });

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
-import { RESTORE_WITH_ARCHIVE } from "./archive-scenarios.ts";
 import { RESTORE_WITH_USERS } from "./disasters/access-course.ts";
 import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
@@ -12,7 +11,6 @@ const reached = new Set<string>();
 
 for (const scenario of [
   ...SCENARIOS,
-  RESTORE_WITH_ARCHIVE,
   RESTORE_WITH_USERS,
   FINISH_TLS_TAKEOVER,
   MOVE_TO_STANDBY,

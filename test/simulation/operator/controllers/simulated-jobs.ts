@@ -6,7 +6,6 @@ import { REVISION_BUMP } from "../../../../operator/types/restore/restored-marke
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { DEAD_KUBELET } from "../../../support/fake-kube/execute-request.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
-import { SimulatedArchives } from "./simulated-archives.ts";
 import { APPLIED_INDEX, appliedHistory, lastEntry, revisionOf, type SimulatedMembers } from "./simulated-members.ts";
 import { jobFailure, SimulatedStores } from "./simulated-stores.ts";
 import type { StoredObjects } from "./stored-objects.ts";
@@ -58,7 +57,6 @@ export class SimulatedJobs {
   rehearsalFailure: string | undefined;
   /** The next Job whose name matches loses its node, and Kubernetes evicts its running pod. */
   losesNode: RegExp | undefined;
-  readonly archives = new SimulatedArchives();
   readonly #objects: StoredObjects;
   readonly #members: SimulatedMembers;
   readonly #nowMs: () => number;
@@ -88,7 +86,7 @@ export class SimulatedJobs {
       }
       // A Job with a pod failure policy replaces a pod only once it has stopped.
       const isStranded = pod?.metadata.finalizers?.includes(DEAD_KUBELET) === true;
-      if (status.conditions || isStranded || this.#isStuck(pod)) continue;
+      if (status.conditions || isStranded) continue;
       const event = hasFailed ? this.#retry(job, pod) : this.#advance(job);
       if (event !== undefined) return event;
     }
@@ -119,7 +117,6 @@ export class SimulatedJobs {
       const metadata = { ...template.metadata, name: `${name}-${suffix}`, ownerReferences: [owner] };
       this.#objects.create("pods", { apiVersion: "v1", kind: "Pod", metadata, spec: template.spec });
       if (this.losesNode?.test(name)) this.#strand(metadata.name, template.spec.containers[0].name);
-      else if (template.spec.containers[0].name === "append") this.#holdAppend(metadata.name);
       return `a pod of ${name} is created`;
     }
     const lastTransitionTime = timestamp(this.#nowMs());
@@ -144,18 +141,6 @@ export class SimulatedJobs {
     return `${name} is complete`;
   }
 
-  #holdAppend(pod: string): void {
-    const running = { phase: "Running", containerStatuses: [{ name: "append", state: { running: {} } }] };
-    const pending = { phase: "Pending", conditions: [{ type: "PodScheduled", status: "False" }] };
-    const { stuckAs } = this.archives;
-    if (stuckAs) this.#objects.setStatus("pods", pod, stuckAs === "Running" ? running : pending);
-  }
-
-  #isStuck(pod: StoredObject | undefined): boolean {
-    const { phase = "" } = (pod?.["status"] ?? {}) as { readonly phase?: string };
-    return this.archives.stuckAs !== undefined && ["Pending", "Running"].includes(phase);
-  }
-
   #strand(pod: string, container: string): void {
     this.losesNode = undefined;
     this.#objects.patch("pods", pod, { metadata: { finalizers: [DEAD_KUBELET] }, spec: { nodeName: "dead" } });
@@ -173,10 +158,8 @@ export class SimulatedJobs {
     const [{ name, command }] = spec.containers;
     const [store, key] = [flagValue(command, "store"), flagValue(command, "key")];
     if (name === "restore") return command.includes("rehearse") ? this.#rehearse(spec) : this.#restore(spec);
-    if (name === "append") {
-      const committedRevision = Number(flagValue(command, "committed-revision"));
-      return { ...this.archives.append(store, lastClaimName(spec.volumes), committedRevision) };
-    }
+    // The Job that b60c2525 has started runs until it is deleted.
+    if (name === "append") return undefined;
     const failure = this.stores.failure(store, name === "upload" ? "Write" : "Read");
     if (failure) return failure;
     if (name === "upload") return this.#upload(spec);
@@ -273,7 +256,7 @@ export class SimulatedJobs {
 
   #readSource(command: readonly string[], claim: string) {
     const target = flagValue(command, "from-archive");
-    if (target !== "") return this.archives.read(JSON.parse(target));
+    if (target !== "") return this.stores.readArchive(JSON.parse(target));
     if (parseSnapshotKey(flagValue(command, "key"))?.clusterUid === EXTERNAL_FOLDER)
       return { raft: EXTERNAL_ETCD, history: [], endpoint: flagValue(command, "endpoint") };
     return flagValue(command, "data-dir") === "" ? this.#readMember(command) : this.#readVolume(claim);

@@ -6,6 +6,7 @@ import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
 import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
 import type { AuthStore } from "../../../../server/auth/auth-store.ts";
 import { faultStatus } from "../../../../server/rpc/fault-status.ts";
+import { REVISION_BUMP } from "../../../../operator/types/restore/restored-marker.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { SimulatedFaults } from "./simulated-faults.ts";
 import { replicate } from "./simulated-replication.ts";
@@ -288,7 +289,9 @@ export class SimulatedMembers {
     };
     const { memberId, permit } = disk;
     if (hasPreparedRestore(process)) {
-      const promotion = disk.isPromoted && { state: "Prepared", revision: disk.preparedRevision };
+      const { preparedRevision: revision } = disk;
+      const lackedRevisions = revision - REVISION_BUMP - revisionOf(disk);
+      const promotion = disk.isPromoted && { state: "Prepared", revision, lackedRevisions };
       return { ...base, phase: "Waiting", volume: "Empty", promotion };
     }
     if (disk.incarnation !== undefined && disk.incarnation !== clusterUid)

@@ -1,6 +1,6 @@
 import { findLatestBackup } from "../../../../operator/backup/operations/find-latest-backup.ts";
 import { manifestKey } from "../../../../operator/types/backup/backup-layout.ts";
-import { formatManifest } from "../../../../operator/types/backup/manifest.ts";
+import { ARCHIVE_ENDPOINT, formatManifest } from "../../../../operator/types/backup/manifest.ts";
 import { isTransientJobError } from "../../../../operator/types/jobs/job-error-code.ts";
 import { uploadResult } from "../../../support/backup/upload-result.ts";
 
@@ -19,6 +19,8 @@ export class SimulatedStores {
   snapshots = new Map();
   /** The state of each store that is "Down" or "Full", by URL. A full store can still be read. */
   outages = new Map();
+  /** The writes that an archiver has stored, by the cluster that they come from. */
+  archives = new Map();
 
   /** Returns the result of a Job that the store's outage ends, if there is one. */
   failure(store, access) {
@@ -36,6 +38,13 @@ export class SimulatedStores {
   addForeign(key) {
     const manifest = uploadResult({ key, clusterID: "f00", revision: 0 });
     this.snapshots.set(key, { store: DEFAULT_STORE, manifest, history: [] });
+  }
+
+  /** Returns the newest data in the archive, as a Job builds it. */
+  readArchive({ clusterID }) {
+    const [raft, history] =
+      [...this.archives].findLast(([{ clusterId }]) => clusterId === (clusterID ?? clusterId)) ?? [];
+    return raft ? { raft, history, endpoint: ARCHIVE_ENDPOINT } : jobFailure("TargetNotCovered", "there is no archive");
   }
 
   /** Runs the product's own search on the store's manifests, and returns the result of its Job. */

@@ -2,8 +2,10 @@ import { seededRandom } from "../../../../../server/base/prng.ts";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite } from "../two-sites.ts";
 import { GRACE_ROUNDS } from "./broken-rule.ts";
-import { DisasterMoves, otherSite, SITES } from "./disaster-moves.ts";
+import { otherSite, SITES } from "./disaster-moves.ts";
 import { DisasterRules } from "./disaster-rules.ts";
+import { ReplacementMoves } from "./replacement-moves.ts";
+import { ReplacementRules } from "./replacement-rules.ts";
 
 /** Enough rounds for an adoption or a failover to end, and for the rules to judge the status. */
 const SETTLING_ROUNDS = 160;
@@ -17,35 +19,46 @@ export class DisasterCourse {
     const course = new DisasterCourse();
     const simulation = await Simulation.start();
     await createFirstSite(simulation, spec);
-    const moves = new DisasterMoves(simulation, spec);
+    const moves = new ReplacementMoves(simulation, spec);
     moves.write("x");
     moves.copyVolumes("x");
     await addStandby(simulation, spec);
     for (const site of SITES) moves.copyVolumes(site);
     moves.write("x");
     simulation.hasDisasters = true;
-    return Object.assign(course, { simulation, moves, rules: new DisasterRules(simulation, moves) });
+    const [rules, replacementRules] = [DisasterRules, ReplacementRules].map((Rules) => new Rules(simulation, moves));
+    return Object.assign(course, { simulation, moves, rules, replacementRules });
   }
 
   /** Plays a move if it is possible, and checks the rules in each of the rounds that follow, or until `isDone`. */
   async play(move, args = [], rounds = SETTLING_ROUNDS, isDone = () => false) {
     if ((await this.moves[move](...args)) === false) return false;
-    this.played.push(`${move}(${args.join()}) and ${rounds} rounds`);
-    this.simulation.trace.push(`## ${this.played.at(-1)}`);
+    this.#record(`${move}(${args.join()})`, rounds);
     try {
       let quietRounds = 0;
       for (let round = 0; round < rounds && quietRounds <= QUIET_ROUNDS && !isDone(); round++) {
         const { length } = this.simulation.trace;
         await this.simulation.runRound();
-        quietRounds = this.simulation.trace.length === length ? quietRounds + 1 : 0;
-        this.rules.check();
+        // A schedule reports its archive's lag for ever.
+        const isQuiet = this.simulation.trace.slice(length).every((line) => line.includes("EtcdBackupSchedule"));
+        quietRounds = isQuiet ? quietRounds + 1 : 0;
+        this.rules?.check();
+        this.replacementRules.check();
       }
-      if (quietRounds > QUIET_ROUNDS) this.rules.checkAtRest();
+      if (quietRounds > QUIET_ROUNDS) this.rules?.checkAtRest();
     } catch (error) {
       error.message += `\nafter ${this.played.join(", ")}`;
       throw error;
     }
     return true;
+  }
+
+  #record(move, rounds) {
+    const [, lastMove, lastRounds] = /^(.*) and (\d+) rounds$/.exec(this.played.at(-1)) ?? [];
+    const isRepeated = move === "wait()" && lastMove === move;
+    if (isRepeated) this.played.pop();
+    this.played.push(`${move} and ${rounds + (isRepeated ? Number(lastRounds) : 0)} rounds`);
+    this.simulation.trace.push(`## ${this.played.at(-1)}`);
   }
 
   /**
@@ -69,7 +82,9 @@ export class DisasterCourse {
       const { disaster, variant = random.below(2), reaction, comeback } = choose(DISASTERS);
       await this.play(disaster, [site, variant]);
       await this.play("swapPods", [other]);
+      if (episode > 0) await this.play(...pick(SETBACKS)(other, random.below(2)), 1);
       await this.#react(episode === 0 ? reaction : pick(REACTIONS), other, random);
+      await this.play("repairStores");
       await play("startPods", other);
       await play(comeback, site);
       // The advice for a replaced site is to delete its volumes, so it often comes only after the outage.
@@ -112,6 +127,11 @@ const DISASTERS = [
 ];
 export const PAIRS = PRELUDES.length * DISASTERS.length;
 const REACTIONS = ["followAdvice", "followAdvice", "recover", "write"];
+const SETBACKS = [
+  () => ["wait", []],
+  (site, ordinal) => ["breakVolume", [site, ordinal]],
+  (_, variant) => ["breakStore", ["s", variant === 0 ? "Down" : "Full"]],
+];
 /** A person tries all of these, in any order. */
 const ACTS = ["adopt", "recover", "restoreInPlace"];
 /** The moves that begin and end an outage. */

@@ -85,6 +85,8 @@ export class DisasterMoves {
     return replicate(this.#simulation.members);
   }
 
+  wait() {}
+
   toggleLink() {
     this.isCut = !this.isCut;
     this.#simulation.beforeReconcile();

@@ -1,0 +1,25 @@
+import { BrokenRule } from "./broken-rule.ts";
+import { acknowledged } from "./volume-log.ts";
+
+/**
+ * Checks that a recovery through a store continues with every write that it has read from a member or a volume. If a person
+ * insists on an older member, the one that the request gives up must have those writes.
+ */
+export function checkNewestData({ site, recovery, isPromoted, source, formerVolumes }, snapshots) {
+  if (!recovery || isPromoted) return;
+  const attempt = attemptOf(source);
+  const read = [...snapshots.values()].filter((snapshot) => attemptOf(snapshot) === attempt);
+  const givenUp = formerVolumes.find(({ pod }) => recovery.member !== undefined && pod === recovery.insteadOf);
+  const accounted = new Set([source, givenUp ?? {}].flatMap(acknowledged));
+  // The logs of two histories cannot be compared.
+  for (const { manifest, history } of read.filter(({ raft }) => raft === source.raft)) {
+    const missing = acknowledged({ history }).filter((write) => !accounted.has(write));
+    if (missing.length === 0) continue;
+    const choice = `${site} continues from revision ${source.revision}`;
+    throw new BrokenRule("newest data", `${choice}, although ${manifest.backupName} has the writes ${missing.join()}`);
+  }
+}
+
+function attemptOf({ manifest }) {
+  return /-recovery-([0-9a-f]+)-/.exec(manifest.backupName)?.[1];
+}

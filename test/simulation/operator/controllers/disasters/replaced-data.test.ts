@@ -1,0 +1,143 @@
+import { afterEach, expect, test } from "vitest";
+import { findCondition } from "../../../../../operator/types/condition.ts";
+import { etcdCluster, PLAIN } from "../../../../support/operator/operator-objects.ts";
+import { isClusterHealthy } from "../scenarios.ts";
+import { ReplacementCourse } from "./replacement-course.ts";
+
+let course;
+let moves;
+afterEach(() => course.simulation.stop());
+
+async function start(replicas) {
+  course = await ReplacementCourse.start(replicas);
+  ({ moves } = course);
+}
+
+/** Plays moves on the cluster x. */
+async function play(...script) {
+  for (const [move, ...args] of script)
+    expect(await course.play(move, ["x", ...args]), `${move} is possible`).toBe(true);
+}
+
+const served = () => moves.primaryOf("x")?.history;
+const status = () => moves.cluster("x").status;
+const lastRestore = () => course.simulation.objects.list("restores").at(-1).status;
+const failureReason = () => findCondition(lastRestore().conditions, "Failed")?.reason;
+const holders = (write) => moves.disks("x").filter(({ history = [] }) => history.includes(write)).length;
+const playUntil = (phase, move, ...args) =>
+  course.play(move, ["x", ...args], undefined, () => status().seeding?.phase === phase);
+
+test.each([1, 3])(
+  "writes that the archive lacks come back after a restore in place of %i members",
+  async (replicas) => {
+    await start(replicas);
+    await play(["toggleArchiver"], ["write"], ["write"], ["compact"], ["restore"]);
+    expect(served()).toEqual([1]);
+    await play(["undo"]);
+    expect(served()).toEqual([1, 2, 3]);
+  },
+);
+
+test("a later restore of the latest backup does not choose the replaced data", async () => {
+  await start(1);
+  await play(["write"], ["restore"], ["restore", "Latest"]);
+  expect([lastRestore().phase, served()]).toEqual(["Completed", [1]]);
+});
+
+test.each([
+  ["SaveElsewhere", [1, 2]],
+  ["Discard", [1]],
+])("a restore whose store is full stops no pod, and succeeds with %s", async (option, afterUndo) => {
+  await start(3);
+  const { podsCreated } = course.simulation.environment;
+  moves.breakStore("s", "Full");
+  await play(["write"], ["restore"]);
+  expect([failureReason(), course.simulation.environment.podsCreated]).toEqual(["ReplacedDataNotSaved", podsCreated]);
+  await play(["restore", "First", option]);
+  expect(served()).toEqual([1]);
+  await course.play("undo", ["x"]);
+  expect(served()).toEqual(afterUndo);
+});
+
+test.each(["Down", "Full"])("a restore rolls back if its store is %s after the stop", async (outage) => {
+  await start(3);
+  await play(["write"]);
+  await playUntil("Stop", "restore");
+  await course.play("breakStore", ["s", outage]);
+  expect([failureReason(), isClusterHealthy(course.simulation), served()]).toEqual([
+    "ReplacedDataNotSaved",
+    true,
+    [1, 2],
+  ]);
+});
+
+test("a store that fills up while the new data serves leaves kept copies, and the cluster reaches its size", async () => {
+  await start(3);
+  await play(["write"]);
+  await playUntil("Serve", "restore");
+  await course.play("breakStore", ["s", "Full"]);
+  expect([served(), holders(2), status().voters]).toEqual([[1], 2, 3]);
+});
+
+test("a restore does not overwrite a volume that it cannot read", async () => {
+  await start(1);
+  await play(["write"], ["breakVolume", 0], ["restore"]);
+  expect([served(), holders(2), moves.condition("x", "VolumesKept").status]).toEqual([[1], 1, "True"]);
+});
+
+/** Only x-0 runs, which was down for the second write. */
+async function leaveLaggingMember() {
+  await start(3);
+  await play(["stopPod", 0], ["write"], ["runOnly", 0]);
+}
+
+test("a recovery continues from the newer volume of a stopped member", async () => {
+  await leaveLaggingMember();
+  await play(["recoverFrom", "Any", "s"]);
+  expect([served(), status().lineage]).toMatchObject([[1, 2], { cause: "Recovery", parent: { revision: 2 } }]);
+});
+
+test.each([
+  ["relent", [1, 2]],
+  ["insist", [1]],
+])("a recovery from a named older member stops until a person decides to %s", async (choice, history) => {
+  await leaveLaggingMember();
+  await play(["recoverFrom", "Oldest", "s"]);
+  expect([moves.condition("x", "Progressing").reason, served()]).toEqual(["RecoveryBlocked", undefined]);
+  await play([choice]);
+  expect(served()).toEqual(history);
+  await play(["undo"]);
+  expect(served()).toEqual([1, 2]);
+});
+
+test("a recovery prefers a later term to a longer log, and includes writes that no member has applied", async () => {
+  await start(3);
+  await play(["stopLeader"], ["crashAllBut", 0], ["recoverFrom", "Any", "s"]);
+  expect(served()).toEqual([1, 2]);
+});
+
+test.each([
+  ["a restore in place", [["restore"]], [1]],
+  [
+    "a recovery through a store",
+    [
+      ["stopPod", 1],
+      ["recoverFrom", "Any", "s"],
+    ],
+    [1, 2],
+  ],
+])("%s completes although a pod has crashed throughout an adoption", async (_, script, history) => {
+  await start(3);
+  await play(["write"], ["stopPod", 2], ["deleteSite"]);
+  course.simulation.objects.create("clusters", etcdCluster({ replicas: 3, storage: { size: "1Gi" }, ...PLAIN }));
+  await play(["wait"], ["adopt"]);
+  course.simulation.passTime(60_000);
+  await play(["wait"]);
+  expect([served(), moves.disks("x").at(-1).incarnation]).toEqual([
+    [1, 2],
+    course.simulation.objects.get("backups", "b1").status.clusterUID,
+  ]);
+  await play(...script);
+  expect([isClusterHealthy(course.simulation), served()]).toEqual([true, history]);
+  expect(course.simulation.trace).toContainEqual(expect.stringMatching(/-v2-upload is complete$/));
+});

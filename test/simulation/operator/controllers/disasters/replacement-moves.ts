@@ -1,0 +1,184 @@
+import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
+import { BUCKET, etcdBackup, etcdBackupStore, etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { DEFAULT_STORE } from "../simulated-stores.ts";
+import { DisasterMoves } from "./disaster-moves.ts";
+import { SimulatedArchiver } from "./simulated-archiver.ts";
+
+const STORE_URLS = { s: DEFAULT_STORE, t: "s3://backups/other" };
+const REPLACED_DATA = { Save: undefined, SaveElsewhere: { storeRef: { name: "t" } }, Discard: { discard: true } };
+
+/** Adds the requests that replace a cluster's data, and what can go wrong with its stores and volumes meanwhile. */
+export class ReplacementMoves extends DisasterMoves {
+  /** The restores that were requested while the store for the replaced data was down or full, by UID. */
+  restoresWithoutStore = new Map();
+  #simulation;
+  #objects = 0;
+  #uncommittedWrites = 0;
+
+  constructor(simulation, spec) {
+    super(simulation, spec);
+    this.#simulation = simulation;
+    this.archiver = new SimulatedArchiver(simulation);
+    simulation.objects.create("stores", etcdBackupStore({ s3: { ...BUCKET.s3, prefix: "other" } }, "t"));
+  }
+
+  write(name) {
+    const result = super.write(name);
+    this.archiver.follow(this.primaryOf(name));
+    return result;
+  }
+
+  /** Stops the leader with entries that no other member gets, so that its log is the longest, but of an old term. */
+  async stopLeader(name) {
+    const raft = this.primaryOf(name);
+    const running = raft?.voters.filter(({ id }) => this.#runningDisks(name).some(({ memberId }) => memberId === id));
+    if (!raft || running.length - 1 <= raft.voters.length / 2) return false;
+    const disk = this.disks(name).find(({ memberId }) => memberId === raft.leader);
+    await this.stopPod(name, this.#ordinalOf(name, disk));
+    const entries = Array.from({ length: 5 }, () => --this.#uncommittedWrites);
+    return Object.assign(disk, { history: [...disk.history, ...entries], unappliedWrites: entries.length });
+  }
+
+  /** Lets only the pods with these ordinals run. They start after the others have stopped. */
+  async runOnly(name, ...ordinals) {
+    const { objects, environment } = this.#simulation;
+    const stopped = this.claims(name).filter(({ metadata }) => !ordinals.includes(ordinalOf(metadata)));
+    for (const { metadata } of stopped) {
+      environment.crashing.add(metadata.uid);
+      const pod = objects.find("pods", `${name}-${ordinalOf(metadata)}`);
+      this.#simulation.members.processes.delete(this.#simulation.members.processOf(pod?.metadata.uid)?.ip);
+    }
+    for (const { metadata } of stopped) await this.stopPod(name, ordinalOf(metadata));
+    for (const claim of this.claims(name).filter(({ metadata }) => ordinals.includes(ordinalOf(metadata))))
+      environment.crashing.delete(claim.metadata.uid);
+  }
+
+  /** Loses the quorum before any member has applied the last write. */
+  async crashAllBut(name, ...ordinals) {
+    const raft = this.primaryOf(name);
+    this.write(name);
+    for (const disk of this.disks(name)) if (raft && disk.history === raft.history) disk.unappliedWrites = 1;
+    await this.runOnly(name, ...ordinals);
+  }
+
+  /** Makes a volume unreadable for Jobs. */
+  breakVolume(name, ordinal) {
+    const claim = this.#simulation.objects.find("claims", `data-${name}-${ordinal}`);
+    const disk = this.#simulation.members.disks.get(claim?.metadata.uid);
+    return disk?.raft !== undefined && Object.assign(disk, { isUnreadable: true });
+  }
+
+  /** Deletes the kept copies, as their runbook says. */
+  releaseCopies(name) {
+    const kept = this.claims(name).filter(({ metadata }) => metadata.annotations?.[ANNOTATIONS.keptCopy]);
+    for (const { metadata } of kept) this.loseDisk(name, ordinalOf(metadata));
+    return kept.length > 0;
+  }
+
+  /** `outage` is "Down" or "Full". */
+  breakStore(store, outage) {
+    this.#simulation.environment.jobs.stores.outages.set(STORE_URLS[store], outage);
+  }
+
+  repairStores() {
+    const { outages } = this.#simulation.environment.jobs.stores;
+    return outages.size > 0 && outages.clear();
+  }
+
+  toggleArchiver(name) {
+    this.archiver.isUp = !this.archiver.isUp;
+    this.archiver.follow(this.primaryOf(name));
+  }
+
+  compact(name) {
+    return this.primaryOf(name) !== undefined && this.archiver.onCompaction(this.primaryOf(name));
+  }
+
+  backUp(name) {
+    return this.primaryOf(name) !== undefined && this.#createBackup({ clusterRef: { name } });
+  }
+
+  /** Restores in place. `source` is "First", "Latest" or "Archive", and `replacedData` a key of `REPLACED_DATA`. */
+  restore(name, source = "First", replacedData = "Save") {
+    return this.#createRestore(name, this.#source(name, source), REPLACED_DATA[replacedData]);
+  }
+
+  /** Runs the command that the plugin prints after a restore or a recovery. */
+  undo(name) {
+    const { backup } = this.cluster(name)?.status?.replacedData ?? {};
+    return backup !== undefined && this.#createRestore(name, { backupRef: { name: backup } });
+  }
+
+  cancelRestores() {
+    const { objects } = this.#simulation;
+    const running = objects.list("restores").filter(({ status }) => !["Completed", "Failed"].includes(status?.phase));
+    for (const { metadata } of running) objects.delete("restores", metadata.name);
+    return running.length > 0;
+  }
+
+  /** Requests a recovery. `choice` is "Any" to name no member, or "Newest" or "Oldest" to name that running one. */
+  recoverFrom(name, choice, store) {
+    const { spec, status } = this.cluster(name);
+    const ranked = (status.members ?? [])
+      .filter(({ survivor }) => survivor)
+      .toSorted((a, b) => a.survivor.rank - b.survivor.rank);
+    if (status.quorumLostAt === undefined || ranked.length === 0) return false;
+    const member = { Any: null, Newest: ranked[0].name, Oldest: ranked.at(-1).name }[choice];
+    const [storeRef, attempt] = [store === undefined ? null : { name: store }, (spec.recovery?.attempt ?? 0) + 1];
+    return this.#patchRecovery(name, { member, insteadOf: null, quorumLostAt: status.quorumLostAt, storeRef, attempt });
+  }
+
+  /** Gives up the newer data that a blocked recovery names. */
+  insist(name) {
+    const newer = this.#newerMember(name);
+    return newer !== undefined && this.#patchRecovery(name, { insteadOf: newer });
+  }
+
+  /** Lets a blocked recovery continue from the newer data that it names. */
+  relent(name) {
+    return this.#newerMember(name) !== undefined && this.#patchRecovery(name, { member: null, insteadOf: null });
+  }
+
+  #newerMember(name) {
+    return /insteadOf to ([a-z]-\d)/.exec(this.condition(name, "Progressing")?.message)?.[1];
+  }
+
+  #patchRecovery(name, recovery) {
+    this.#simulation.objects.patch("clusters", name, { spec: { recovery } });
+  }
+
+  #source(name, kind) {
+    const storeRef = { name: "s" };
+    if (kind === "Latest") return { latest: { storeRef, clusterName: name } };
+    if (kind === "Archive")
+      return { backupRef: { name: this.#createBackup({ clusterRef: { name }, fromArchive: {} }) } };
+    return { backupRef: { name: "b1" } };
+  }
+
+  #createBackup(spec) {
+    return this.#simulation.objects.create("backups", etcdBackup(spec, `b${++this.#objects}`)).metadata.name;
+  }
+
+  #createRestore(site, source, replacedData) {
+    const { objects, environment } = this.#simulation;
+    const spec = { clusterName: site, inPlace: true, source, ...(replacedData && { replacedData }) };
+    const { uid } = objects.create("restores", etcdRestore(spec, `restore-${++this.#objects}`)).metadata;
+    const sourceStore = source.backupRef && objects.find("backups", source.backupRef.name)?.spec.storeRef;
+    const store = STORE_URLS[(replacedData?.storeRef ?? sourceStore)?.name ?? "s"];
+    if (!replacedData?.discard && environment.jobs.stores.outages.has(store))
+      this.restoresWithoutStore.set(uid, { site, store });
+  }
+
+  #runningDisks(name) {
+    const running = [...this.#simulation.members.processes.values()].map(({ disk }) => disk);
+    return this.disks(name).filter((disk) => running.includes(disk));
+  }
+
+  #ordinalOf(name, { claimUid }) {
+    return ordinalOf(this.claims(name).find(({ metadata }) => metadata.uid === claimUid).metadata);
+  }
+}
+
+function ordinalOf({ name }) {
+  return Number(name.split("-").at(-1));
+}
