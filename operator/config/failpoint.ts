@@ -27,6 +27,12 @@ export function failpoint(name: FailpointName): Promise<void> | undefined {
   return handler?.(name);
 }
 
+/** Marks the point after a cluster's step, if there is one of its name: `after-add-learner` follows AddLearner. */
+export function failpointAfter(step: string): Promise<void> | undefined {
+  const name = `after${step.replaceAll(/[A-Z]/g, "-$&").toLowerCase()}`;
+  return isFailpoint(name) ? failpoint(name) : undefined;
+}
+
 /**
  * Arms the failpoints in the value of KVORUM_FAILPOINTS for the whole process. An undefined or empty value disarms all
  * of them.

@@ -45,7 +45,7 @@ export const FAILPOINTS = {
   "after-disable-auth": "authentication is disabled, but the status is not updated",
   "after-verify-data": "a member has begun to verify its data",
   "after-defragment": "a member's defragmentation has started",
-  "after-disarm-no-space": "the NOSPACE alarm, or a former member's CORRUPT alarm, is disarmed",
+  "after-disarm-no-space": "the NOSPACE alarm is disarmed",
   "after-delete-pod": "the pod's deletion is requested",
   "after-delete-claim": "the PVC's deletion is requested",
   "after-final-backup": "the final backup of a deleted cluster is requested",

@@ -161,9 +161,9 @@ export class EtcdClusterController {
     const description = step.kind === "ApplyObject" ? describeApply(step, observed.observation) : stepNote(decision);
     if (this.#steps.recordStart(uid, step)) this.#log(cluster, decision, description);
     try {
-      const outcome = await executeStep(this.#dependencies, cluster, step, observed);
+      const outcome = await executeStep(step, { ...observed, dependencies: this.#dependencies, cluster });
       this.#refusals.clear(uid, step);
-      if (outcome.kind === "NotYet") {
+      if (outcome) {
         const isNew = this.#steps.recordWait(uid, step, outcome.cause);
         if (isNew) this.#log(cluster, decision, `${stepNote(decision)}: ${outcome.cause}`);
         return { requeueAfterMs: STEP_RETRY_MS };

@@ -1,4 +1,4 @@
-import type { SeedRestoreStep } from "../../../operator/controllers/cluster/steps/restore-seed-volume.ts";
+import type { Step } from "../../../operator/plan/cluster/step.ts";
 import { diskIncarnation } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type World, newClaim, slotAt } from "./world.ts";
@@ -7,7 +7,7 @@ import { type World, newClaim, slotAt } from "./world.ts";
  * Executes one step of restoring a backup into the first member's volume, and returns whether the step succeeded.
  * `incarnation` identifies the restored data. Each in-place restore starts a new incarnation.
  */
-export function fillVolume(world: World, step: SeedRestoreStep, incarnation: number): boolean {
+export function fillVolume(world: World, step: Step, incarnation: number): boolean {
   const slot = slotAt(world, 0);
   switch (step.kind) {
     case "CreateSeedClaim":

@@ -2,8 +2,6 @@ import { failpoint } from "../../../config/failpoint.ts";
 import { disableAuth, enableAuth } from "../../../etcd/authentication.ts";
 import { isTransient, type EtcdFailure } from "../../../etcd/etcd-failure.ts";
 import { requestAdmission } from "../../../etcd/identity.ts";
-import { clusterKind } from "../../../kube/kvorum-kinds.ts";
-import { patchStatus } from "../../../kube/patch-status.ts";
 import type { AdmitClients } from "../../../plan/cluster/step.ts";
 import { restoredAuth } from "../../../plan/user/restored-auth.ts";
 import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
@@ -14,24 +12,18 @@ import { EVENT_REASONS } from "../../../types/event-reason.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { correctUsers } from "../../user/correct-users.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
-import type { ClusterObjects } from "../cluster-objects.ts";
-import { clientEndpoint, peerEndpoint } from "../observe/probe-members.ts";
-import { DONE, type StepOutcome } from "./member-steps.ts";
+import { addressOf } from "./pod-requests.ts";
+import { writeStatus } from "./record-status.ts";
 import { StepError } from "./step-error.ts";
+import type { NotYet, StepContext } from "./step-executor.ts";
 
 /** For a member that holds its clients, although the status that says why is gone, as after an adoption. */
 const UNRECORDED = { keepsAuth: false, removesUsers: true } as const;
 
 /** Corrects the users and the authentication of restored data, and only then lets the member serve its clients. */
-export async function admitClients(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  { pod: name, podUid, holdsClients }: AdmitClients,
-  { pods }: ClusterObjects,
-): Promise<StepOutcome> {
-  const pod = pods.find(({ pod: { metadata } }) => metadata.uid === podUid)?.pod;
-  const [endpoint, peer] = pod ? [clientEndpoint(pod), peerEndpoint(pod)] : [];
-  if (endpoint === undefined || peer === undefined) throw new StepError(`${name} has no IP address`);
+export async function admitClients(step: AdmitClients, context: StepContext): Promise<NotYet | void> {
+  const [{ dependencies, cluster }, { pod: name, holdsClients }] = [context, step];
+  const { pod, client: endpoint, peer } = addressOf(step, context);
   const client = clusterClients(dependencies, cluster).clientFor(endpoint);
   const pending = pendingAccess(cluster) ?? UNRECORDED;
   const removed = await correctUsers(dependencies, cluster, { ...pending, client, holdsClients });
@@ -46,13 +38,11 @@ export async function admitClients(
     if (result.kind !== "Accepted") throw new StepError(`${name} did not admit its clients: ${result.message}`);
   }
   await failpoint("after-admit-clients");
-  const { pendingAccess: _pending, ...status } = cluster.status ?? {};
-  await patchStatus(dependencies.client, clusterKind, cluster, status, dependencies.informers.clusters);
-  return DONE;
+  await writeStatus(context, ({ pendingAccess: _pending, ...status }) => status);
 }
 
-function failedOutcome(failure: EtcdFailure): StepOutcome {
-  if (isTransient(failure)) return { kind: "NotYet", cause: failure.message };
+function failedOutcome(failure: EtcdFailure): NotYet {
+  if (isTransient(failure)) return { cause: failure.message };
   throw new StepError(failure.message);
 }
 

@@ -1,41 +1,28 @@
 import { claimKind } from "../../../kube/kinds.ts";
-import { inheritedFrom, withInheritedPatch, type Entries } from "../../../resources/inherited-metadata.ts";
-import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import type { StoredClaim } from "../cluster-objects.ts";
-import type { Observed } from "../observe/observe-cluster.ts";
 import type { MarkClaim } from "../../../plan/cluster/step.ts";
+import { inheritedFrom, withInheritedPatch, type Entries } from "../../../resources/inherited-metadata.ts";
 import { ANNOTATIONS } from "../../../types/names.ts";
+import type { StoredClaim } from "../cluster-objects.ts";
+import type { StepContext } from "./step-executor.ts";
 
 /**
  * Patches the labels or annotations of an observed claim, with its resourceVersion as a precondition. Returns false if
  * no observed claim has this UID.
  */
-export function patchClaim(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  observed: Observed,
-  uid: string,
-  changes: Entries,
-): Promise<boolean> {
-  const inherited = inheritedFrom(cluster.spec);
-  return patchMetadata(dependencies, observed, uid, ({ metadata }) => withInheritedPatch(changes, metadata, inherited));
+export function patchClaim(context: StepContext, uid: string, changes: Entries): Promise<boolean> {
+  const inherited = inheritedFrom(context.cluster.spec);
+  return patchMetadata(context, uid, ({ metadata }) => withInheritedPatch(changes, metadata, inherited));
 }
 
 /** Sets or removes the step's annotations, and changes nothing else, because the claim may be another EtcdCluster's. */
-export async function markClaim(
-  dependencies: ControllerDependencies,
-  observed: Observed,
-  { uid, marks }: MarkClaim,
-): Promise<void> {
+export async function markClaim({ uid, marks }: MarkClaim, context: StepContext): Promise<void> {
   const names = Object.keys(marks) as readonly (keyof typeof marks)[];
   const annotations = Object.fromEntries(names.map((mark) => [ANNOTATIONS[mark], marks[mark]]));
-  await patchMetadata(dependencies, observed, uid, () => ({ annotations }));
+  await patchMetadata(context, uid, () => ({ annotations }));
 }
 
 async function patchMetadata(
-  { client, informers }: ControllerDependencies,
-  { objects }: Observed,
+  { dependencies: { client, informers }, objects }: StepContext,
   uid: string,
   entries: (claim: StoredClaim) => object,
 ): Promise<boolean> {

@@ -1,32 +1,6 @@
-import { failpoint } from "../../../config/failpoint.ts";
-import { clusterKind } from "../../../kube/kvorum-kinds.ts";
+import { must } from "../../../../server/base/assert.ts";
 import { keyOf, keyText } from "../../../kube/object-key.ts";
-import { patchStatus } from "../../../kube/patch-status.ts";
 import { claimAt } from "../../../plan/cluster/member-pod.ts";
-import type {
-  AbandonReplacement,
-  BeginReplacement,
-  EndReplacement,
-  ForgetSeed,
-  Step,
-  ChooseSource,
-  RecordClusterId,
-  RecordSeedStarted,
-} from "../../../plan/cluster/step.ts";
-import { failoverBackups, survivorBackup } from "../../../resources/backup/requested-backup.ts";
-import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-status.ts";
-import { podName } from "../../../types/names.ts";
-import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
-import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import { DONE, type StepOutcome } from "./member-steps.ts";
-import type { Observed } from "../observe/observe-cluster.ts";
-import { recordStandbyUsers } from "../../user/record-from-standby.ts";
-import { requestBackup } from "./request-backup.ts";
-import { StepError } from "./step-error.ts";
-import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
-import type { EtcdBackupStatus } from "../../../types/backup/etcd-backup.ts";
-import type { Observation } from "../../../plan/cluster/observation.ts";
 import {
   type RequestedSource,
   type SnapshotSource,
@@ -36,95 +10,57 @@ import {
   endedStatus,
   rolledBackStatus,
 } from "../../../plan/cluster/seeding/seeding-records.ts";
+import type { BeginReplacement } from "../../../plan/cluster/step.ts";
+import { failoverBackups, survivorBackup } from "../../../resources/backup/requested-backup.ts";
+import type { EtcdBackupStatus } from "../../../types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { followsPartner } from "../../../types/cluster/partner-state.ts";
+import { podName } from "../../../types/names.ts";
+import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { recordStandbyUsers } from "../../user/record-from-standby.ts";
+import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
 import { recoverySnapshotRequest, restoreSnapshotRequest } from "../observe/observe-snapshots.ts";
+import { requestBackup } from "./backup-steps.ts";
+import { writeStatus } from "./record-status.ts";
+import { StepError } from "./step-error.ts";
+import type { StepContext, StepExecutors } from "./step-executor.ts";
 
-/** A step that records the progress of seeding in the status. */
-export type SeedingRecord =
-  | BeginReplacement
-  | ChooseSource
-  | ForgetSeed
-  | RecordSeedStarted
-  | RecordClusterId
-  | AbandonReplacement
-  | EndReplacement;
-
-const FAILPOINT_BY_STEP = {
-  BeginReplacement: "after-begin-replacement",
-  ChooseSource: "after-choose-source",
-  ForgetSeed: "after-forget-seed",
-  LatchSeedStarted: "after-latch-seed-started",
-  LatchCluster: "after-latch-cluster",
-  AbandonReplacement: "after-abandon-replacement",
-  EndReplacement: "after-end-replacement",
-} as const;
-
-/** Checks whether the step is a `SeedingRecord`. */
-export function isSeedingRecord(step: Step): step is SeedingRecord {
-  return Object.hasOwn(FAILPOINT_BY_STEP, step.kind);
-}
-
-/** Executes the step as one status write. Its precondition is the resourceVersion that the decision was based on. */
-export async function recordSeeding(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  step: SeedingRecord,
-  { observation }: Observed,
-): Promise<StepOutcome> {
-  if (step.kind === "BeginReplacement") await recordStandbyUsers(dependencies, cluster);
-  if (step.kind === "EndReplacement" && observation.replacement?.promotion && observation.members)
-    await backUpPromoted(dependencies, cluster);
-  const status = statusAfter(dependencies, cluster, step, observation);
-  await patchStatus(dependencies.client, clusterKind, cluster, status, dependencies.informers.clusters);
-  await failpoint(FAILPOINT_BY_STEP[step.kind]);
-  return DONE;
-}
+/** The steps that record the progress of seeding. Each is one status write. */
+export const SEEDING_RECORDS = {
+  async BeginReplacement(step, context) {
+    const { dependencies, cluster } = context;
+    await recordStandbyUsers(dependencies, cluster);
+    const source = requestedSource(dependencies, cluster, step);
+    await writeStatus(context, () => begunStatus(cluster, step.volumes, source, dependencies.clock.unixMs()));
+  },
+  async ChooseSource({ ordinal, backup }, context) {
+    const source = backup === undefined ? undefined : backupAsSource(context.dependencies, context.cluster, backup);
+    await writeStatus(context, (status) => chosenStatus(status, ordinal, source));
+  },
+  ForgetSeed: (_, context) => writeStatus(context, ({ seed: _seed, ...status }) => status),
+  LatchSeedStarted: (_, context) =>
+    writeStatus(context, (status) => ({ ...status, seed: { ...must(status.seed), started: true } })),
+  LatchCluster: ({ clusterId }, context) => writeStatus(context, (status) => committedStatus(status, clusterId)),
+  AbandonReplacement: (_, context) => writeStatus(context, rolledBackStatus),
+  async EndReplacement({ replaced }, context) {
+    const { observation } = context;
+    const { promotion } = observation.replacement ?? {};
+    if (promotion && observation.members) await backUpPromoted(context);
+    await writeStatus(context, (status) =>
+      endedStatus(status, replaced, claimAt(observation, promotion?.keptOrdinal)?.uid),
+    );
+  },
+} satisfies Partial<StepExecutors>;
 
 /** No earlier backup belongs to the cluster that a failover in place has started, so its archive has no base. */
-async function backUpPromoted(dependencies: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
+async function backUpPromoted(context: StepContext): Promise<void> {
+  const { dependencies, cluster } = context;
   const { schedules, backups } = dependencies.informers;
   const { namespace } = cluster.metadata;
   const last = backups.get(keyText({ namespace, name: cluster.status?.lastBackup?.name ?? "" }));
   for (const backup of failoverBackups(cluster, schedules.byIndex(BY_CLUSTER_REF, keyOf(cluster)), last?.spec.storeRef))
-    await requestBackup(dependencies, cluster, backup);
-}
-
-function statusAfter(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  step: SeedingRecord,
-  observation: Observation,
-): EtcdClusterStatus {
-  const { status = {} } = cluster;
-  const { seed, ...withoutSeed } = status;
-  switch (step.kind) {
-    case "BeginReplacement":
-      return begunStatus(
-        cluster,
-        step.volumes,
-        requestedSource(dependencies, cluster, step),
-        dependencies.clock.unixMs(),
-      );
-    case "ChooseSource": {
-      const source = step.backup === undefined ? undefined : backupAsSource(dependencies, cluster, step.backup);
-      return chosenStatus(status, step.ordinal, source);
-    }
-    case "ForgetSeed":
-      return withoutSeed;
-    case "LatchSeedStarted":
-      if (!seed) throw new StepError("cannot mark the first member as started: status.seed is missing");
-      return { ...status, seed: { ...seed, started: true } };
-    case "LatchCluster":
-      return committedStatus(status, step.clusterId);
-    case "AbandonReplacement":
-      return rolledBackStatus(status);
-    case "EndReplacement":
-      return endedStatus(
-        status,
-        step.replaced,
-        claimAt(observation, observation.replacement?.promotion?.keptOrdinal)?.uid,
-      );
-  }
+    await requestBackup(context, backup);
 }
 
 function requestedSource(

@@ -1,19 +1,13 @@
-import { failpoint } from "../../../config/failpoint.ts";
 import { deleteObject } from "../../../kube/delete-object.ts";
 import { jobKind, podKind } from "../../../kube/kinds.ts";
 import { keyOf, keyText } from "../../../kube/object-key.ts";
 import { claimAt } from "../../../plan/cluster/member-pod.ts";
-import type {
-  Step,
-  CreateRestoreJob,
-  CreateSeedClaim,
-  DeleteRestoreJob,
-  MarkFilled,
-} from "../../../plan/cluster/step.ts";
-import { memberClaim } from "../../../resources/storage/member-claim.ts";
+import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
+import { snapshotJob } from "../../../resources/jobs/snapshot-job.ts";
 import { restoreJob } from "../../../resources/restore/restore-job.ts";
-import { incarnationOf } from "../../../types/cluster/incarnation.ts";
+import { memberClaim } from "../../../resources/storage/member-claim.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { incarnationOf } from "../../../types/cluster/incarnation.ts";
 import { ANNOTATIONS } from "../../../types/names.ts";
 import { seedSnapshot, restoredOrdinal } from "../../../types/restore/seed-snapshot.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
@@ -22,61 +16,35 @@ import { createJob } from "../../create-job.ts";
 import { ForeignObjectError } from "../../foreign-object-error.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { strandedPods } from "../../stranded-pods.ts";
-import { DONE, type StepOutcome } from "./member-steps.ts";
-import type { Observed } from "../observe/observe-cluster.ts";
+import { createClaim } from "../create-claim.ts";
 import { findRestoreJob, restoreJobSpace } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
 import { StepError } from "./step-error.ts";
-import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
-import { createClaim } from "../create-claim.ts";
-import { snapshotJob } from "../../../resources/jobs/snapshot-job.ts";
+import type { StepExecutors } from "./step-executor.ts";
 
-/** A step of restoring a backup into the volume of the seed, which is a cluster's first member. */
-export type SeedRestoreStep = CreateSeedClaim | CreateRestoreJob | MarkFilled | DeleteRestoreJob;
-
-const KINDS: ReadonlySet<Step["kind"]> = new Set<SeedRestoreStep["kind"]>([
-  "CreateSeedClaim",
-  "CreateRestoreJob",
-  "MarkFilled",
-  "DeleteRestoreJob",
-]);
-
-/** Checks whether the step is a `SeedRestoreStep`. */
-export function isSeedRestoreStep(step: Step): step is SeedRestoreStep {
-  return KINDS.has(step.kind);
-}
-
-/** Executes one step of restoring a backup into the first member's volume. Every step is safe to repeat. */
-export async function restoreSeedVolume(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  step: SeedRestoreStep,
-  observed: Observed,
-): Promise<StepOutcome> {
-  switch (step.kind) {
-    case "CreateSeedClaim":
-      await createClaim(dependencies, cluster, memberClaim(cluster, restoredOrdinal(cluster)));
-      await failpoint("after-create-seed-claim");
-      return DONE;
-    case "CreateRestoreJob":
-      await createRestoreJob(dependencies, cluster);
-      await failpoint("after-create-restore-job");
-      return DONE;
-    case "MarkFilled":
-      await markRestored(dependencies, cluster, step, observed);
-      await failpoint("after-mark-filled");
-      return DONE;
-    case "DeleteRestoreJob": {
-      const job = findRestoreJob(dependencies, cluster);
-      if (job && claimAt(observed.observation, restoredOrdinal(cluster))?.terminating)
-        await removeStrandedPods(dependencies, cluster, job);
-      // Delete the pods first, so that none is still writing to the volume once the Job is gone.
-      if (job) await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
-      await failpoint("after-delete-restore-job");
-      return DONE;
-    }
-  }
-}
+/** The steps that restore a backup into the volume of the seed, which is a cluster's first member. */
+export const SEED_RESTORE_STEPS = {
+  async CreateSeedClaim(_, { dependencies, cluster }) {
+    await createClaim(dependencies, cluster, memberClaim(cluster, restoredOrdinal(cluster)));
+  },
+  CreateRestoreJob: (_, { dependencies, cluster }) => createRestoreJob(dependencies, cluster),
+  async MarkFilled({ claimUid, revision }, context) {
+    const annotations = {
+      [ANNOTATIONS.restoredFor]: incarnationOf(context.cluster),
+      ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),
+    };
+    if (!(await patchClaim(context, claimUid, { annotations })))
+      throw new StepError("the restored PVC no longer exists");
+  },
+  async DeleteRestoreJob(_, { dependencies, cluster, observation }) {
+    const job = findRestoreJob(dependencies, cluster);
+    if (!job) return;
+    if (claimAt(observation, restoredOrdinal(cluster))?.terminating)
+      await removeStrandedPods(dependencies, cluster, job);
+    // Delete the pods first, so that none is still writing to the volume once the Job is gone.
+    await deleteObject(dependencies.client, jobKind, job, "same-object", { propagation: "Foreground" });
+  },
+} satisfies Partial<StepExecutors>;
 
 /**
  * Removes the Job's pods from a dead node, because they keep the claim from being deleted. If such a pod still runs, it
@@ -104,18 +72,4 @@ async function createRestoreJob(dependencies: ControllerDependencies, cluster: E
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
   if (!(await createJob(dependencies, desired, inheritedFrom(cluster.spec, store), isOwned)))
     throw new ForeignObjectError(jobKind.kind, desired.metadata.name);
-}
-
-async function markRestored(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  { claimUid, revision }: MarkFilled,
-  observed: Observed,
-): Promise<void> {
-  const annotations = {
-    [ANNOTATIONS.restoredFor]: incarnationOf(cluster),
-    ...(revision !== undefined && { [ANNOTATIONS.restoredRevision]: String(revision) }),
-  };
-  const isPatched = await patchClaim(dependencies, cluster, observed, claimUid, { annotations });
-  if (!isPatched) throw new StepError("the restored PVC no longer exists");
 }

@@ -1,19 +1,14 @@
 import { failpoint } from "../../../config/failpoint.ts";
 import { deleteObject } from "../../../kube/delete-object.ts";
 import { configMapKind } from "../../../kube/kinds.ts";
-import { clusterKind } from "../../../kube/kvorum-kinds.ts";
-import { patchStatus } from "../../../kube/patch-status.ts";
 import type { BeginTakeOver, EndTakeOver } from "../../../plan/cluster/step.ts";
-import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { takeoverAnchorName, clusterLabels } from "../../../types/names.ts";
-import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import { isOwnerless } from "../../own-object.ts";
-import type { Observed } from "../observe/observe-cluster.ts";
-import { DONE, type StepOutcome } from "./member-steps.ts";
-import { recordStatus } from "./record-status.ts";
-import { StepError } from "./step-error.ts";
 import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
+import { takeoverAnchorName, clusterLabels } from "../../../types/names.ts";
+import { isOwnerless } from "../../own-object.ts";
 import { createObject } from "../../write-object.ts";
+import { recordStatus, writeStatus } from "./record-status.ts";
+import { StepError } from "./step-error.ts";
+import type { StepContext } from "./step-executor.ts";
 
 const ANCHOR_NOTE =
   "Keeps the members running during a takeover, even if the EtcdCluster is deleted. The operator deletes it afterwards.";
@@ -25,11 +20,8 @@ const ANCHOR_NOTE =
  * The anchor is a second owner of the cluster's objects. A foreground deletion removes an EtcdCluster's objects before
  * its finalizer acts, but spares those that have another owner.
  */
-export async function beginTakeOver(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  { clusterId, members, tls }: BeginTakeOver,
-): Promise<StepOutcome> {
+export async function beginTakeOver({ clusterId, members, tls }: BeginTakeOver, context: StepContext): Promise<void> {
+  const { dependencies, cluster } = context;
   const { name, namespace } = cluster.metadata;
   const key = { namespace, name: takeoverAnchorName(name) };
   const desired = {
@@ -43,25 +35,20 @@ export async function beginTakeOver(
     (await createObject(dependencies, configMapKind, desired, inheritedFrom(cluster.spec)));
   if (!isOwnerless(name, anchor))
     throw new StepError(`a ConfigMap ${key.name} exists that does not belong to this cluster: delete it`);
-  await recordStatus(dependencies, cluster, {
+  await recordStatus(context, {
     clusterID: clusterId,
     takeOver: { phase: "Joining", anchorUID: anchor.metadata.uid, members, ...(tls && { tls }) },
   });
   await failpoint("after-latch-cluster");
-  return DONE;
 }
 
 /**
  * Deletes the anchor, and records that the takeover has ended. If the takeover was reverted instead of finished, the
  * status is reset to that of a cluster that was never bootstrapped.
  */
-export async function endTakeOver(
-  dependencies: ControllerDependencies,
-  cluster: EtcdCluster,
-  { phase }: EndTakeOver,
-  { observation }: Observed,
-): Promise<StepOutcome> {
-  const { client, informers } = dependencies;
+export async function endTakeOver({ phase }: EndTakeOver, context: StepContext): Promise<void> {
+  const { dependencies, cluster, observation } = context;
+  const { client } = dependencies;
   const { name, namespace } = cluster.metadata;
   const anchor = await client.find(configMapKind, { namespace, name: takeoverAnchorName(name) });
   if (anchor && anchor.metadata.uid === cluster.status?.takeOver?.anchorUID) {
@@ -78,7 +65,5 @@ export async function endTakeOver(
     etcdVersion: _version,
     ...resetStatus
   } = cluster.status ?? {};
-  const status = { ...(phase === "Finished" ? cluster.status : resetStatus), takeOver: { phase } };
-  await patchStatus(client, clusterKind, cluster, status, informers.clusters);
-  return DONE;
+  await writeStatus(context, (status) => ({ ...(phase === "Finished" ? status : resetStatus), takeOver: { phase } }));
 }
