@@ -62,7 +62,7 @@ export function differences(expected: readonly string[], actual: readonly string
  * short ID.
  */
 function maskRecoveryDigest(text: string): string {
-  return text.replaceAll(/-recovery-[0-9a-f]{8}-/g, "-recovery-<id>-");
+  return text.replaceAll(/-(recovery|replaced)-[0-9a-f]{8}-/g, "-$1-<id>-");
 }
 
 function normalize(line: string, placeholders: ReadonlyMap<string, string>): string {

@@ -105,7 +105,7 @@ describe("an object has the entries from its creation", () => {
     expect(new Set(neverCreated)).toEqual(new Set(["events", "eviction"]));
     const jobs = created.filter(({ kind }) => kind === "Job");
     expect(new Set(jobs.map(({ spec }) => spec.template.spec.containers[0].name))).toEqual(
-      new Set(["upload", "find", "check", "append", "restore"]),
+      new Set(["upload", "find", "check", "restore"]),
     );
     expect(created.map(nameOf)).toEqual(
       expect.arrayContaining(["Job h-rehearsal", "Secret shop", "ConfigMap x-kvorum-policy", "EtcdCluster y"]),

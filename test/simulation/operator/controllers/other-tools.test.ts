@@ -254,6 +254,7 @@ describe("objects that are created again with new UIDs", () => {
     await restoreInPlace();
     const secrets = () => simulation.objects.list("secrets").map((secret) => secret["data"]);
     const [{ clusterID } = {}, { status }, data] = [simulation.cluster().status, backup(), secrets()];
+    const { snapshotsUploaded } = simulation.environment.jobs;
     await recreateAll(simulation);
     await adopt(formerUid);
     expect(simulation.cluster().status).toMatchObject({ clusterID, tls: { mode: "Required" } });
@@ -263,7 +264,7 @@ describe("objects that are created again with new UIDs", () => {
     ]);
     expect(backup().status).toMatchObject({ phase: "Verified", key: status?.key, completedAt: status?.completedAt });
     expect(findCondition(backup().status?.conditions, "Verified")?.reason).toBe("VerifiedByOriginal");
-    expect(simulation.environment.jobs.snapshotsUploaded).toBe(1);
+    expect(simulation.environment.jobs.snapshotsUploaded).toBe(snapshotsUploaded);
     expect(findCondition(restore().status?.conditions, "Complete")?.reason).toBe("AlreadyRestored");
   });
 

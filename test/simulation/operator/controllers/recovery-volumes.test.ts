@@ -70,24 +70,15 @@ test("reports an unreadable volume, and completes the recovery", async () => {
   );
 });
 
-test.each<readonly [label: string, repair: () => unknown, phases: readonly string[]]>([
-  [
-    "the user requests another attempt",
-    () => simulation.objects.patch("clusters", "x", { spec: { recovery: { attempt: 2 } } }),
-    ["Failed", "Verified"],
-  ],
-  ["the user deletes the claim", () => simulation.objects.delete("claims", "data-x-1"), ["Failed"]],
-])("if the store rejects a volume's backup, the recovery is blocked until %s", async (_, repair, phases) => {
+test("if the store rejects a volume's backup, the recovery completes and keeps that volume", async () => {
   const { uid } = simulation.objects.get("claims", "data-x-1").metadata;
   simulation.environment.jobs.volumeFailure = "StoreRefused";
   requestRecovery(simulation);
-  await simulation.runUntil("it is blocked", () => condition("Progressing")?.reason === "RecoveryBlocked");
-  expect(condition("Progressing")?.message).toContain("data-x-1 has no backup");
-  expect(condition("Progressing")?.message).toContain('run "kubectl delete pvc data-x-1 --wait=false"');
-  expect([...simulation.objectNamesByUid.values()]).not.toContain("Job x-restore");
+  await simulation.runUntil(
+    "it has three voters",
+    () => simulation.cluster().status?.voters === 3 && condition("Ready")?.status === "True",
+  );
+  expect(volumeBackups()).toMatchObject([{ spec: { member: "x-1" }, status: { phase: "Failed" } }]);
   expect(simulation.objects.get("claims", "data-x-1").metadata.uid).toBe(uid);
-  simulation.environment.jobs.volumeFailure = undefined;
-  repair();
-  await waitUntilHealthy();
-  expect(new Set(volumeBackups().map(({ status }) => status?.phase))).toEqual(new Set(phases));
+  expect(condition("VolumesKept")?.message).toContain("data-x-1");
 });

@@ -538,7 +538,7 @@ function hasPreparedRestore({ clusterUid, disk }: PodProcess): boolean {
   return disk.preparedFor === clusterUid && disk.incarnation !== clusterUid;
 }
 
-function holdOf({ disk, image }: PodProcess): Permit["holdsClients"] {
+export function holdOf({ disk, image }: PodProcess): Permit["holdsClients"] {
   return image.includes(IMAGE_WITHOUT_HOLD) ? undefined : disk.permit?.holdsClients;
 }
 

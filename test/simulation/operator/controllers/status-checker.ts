@@ -1,6 +1,6 @@
 import { findCondition, isTrue } from "../../../../operator/types/condition.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { LABELS, MEMBER_COMPONENT } from "../../../../operator/types/names.ts";
+import { ANNOTATIONS, LABELS, MEMBER_COMPONENT } from "../../../../operator/types/names.ts";
 import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import type { Simulation } from "./simulation.ts";
@@ -84,7 +84,10 @@ function isReady(pod: StoredObject): boolean {
  * claims and no condition names any of those claims.
  */
 function findUnreportedProblem(conditions, pods, claims): string | undefined {
-  const failing = pods.find(({ status }) => status?.containerStatuses?.[0].state.waiting);
+  // The pod of a kept copy has no member.
+  const kept = claims.filter(({ metadata }) => metadata.annotations?.[ANNOTATIONS.keptCopy]);
+  const isKept = (pod) => kept.some(({ metadata }) => metadata.name === `data-${pod.metadata.name}`);
+  const failing = pods.find((pod) => pod.status?.containerStatuses?.[0].state.waiting && !isKept(pod));
   if (failing && !isTrue(conditions, "Degraded")) return `not Degraded, while ${failing.metadata.name} cannot run`;
   const pending = claims.filter(({ metadata, status }) => {
     return status?.phase === "Pending" && pods.some((pod) => `data-${pod.metadata.name}` === metadata.name);

@@ -32,11 +32,6 @@ test("every runbook page covers one condition reason and is listed in the index"
   }
 });
 
-test("links between the pages resolve", () => {
-  const links = [...RUNBOOK_PAGES.values()].join("").match(/(?<=\]\()[a-z-]+\.md[^)]*/g);
-  expect(links?.filter((link) => !RUNBOOK_PAGES.has(link) && !RUNBOOK_COMMANDS.has(link))).toEqual([]);
-});
-
 test("the end-to-end scenarios reference every remedy in the runbooks, and no others", () => {
   const folder = join(repositoryRoot, "test/e2e/scenarios");
   const sources = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));

@@ -1,6 +1,7 @@
 import { findCondition } from "../../../../../operator/types/condition.ts";
 import { etcdRestore } from "../../../../support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "../scenarios.ts";
+import { holdOf } from "../simulated-members.ts";
 import { Simulation } from "../simulation.ts";
 import { AccessRule } from "./access-rule.ts";
 import { BrokenRule } from "./broken-rule.ts";
@@ -36,7 +37,7 @@ export class AccessCourse {
   /** The pod that has restored data, and has not been told to admit its clients. */
   get waitingSeed() {
     const { members } = this.simulation;
-    return members.processes.values().find((process) => members.raftOf(process) && process.disk.permit?.holdsClients);
+    return members.processes.values().find((process) => members.raftOf(process) && holdOf(process));
   }
 
   /** Restores the snapshot. `onRound` runs before every round. */

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
 import { isClusterHealthy } from "../scenarios.ts";
 import { rolesOf } from "../two-sites.ts";
 import { DisasterCourse } from "./disaster-course.ts";
@@ -226,9 +227,9 @@ test.each([
   ["a recovery", [["loseDisk", "x", 0]], "recover"],
 ])("a site that sees its successor during %s stays stopped when the link fails again", async (_, prelude, request) => {
   await play(...RETURN_WITHOUT_ROLE, ...prelude);
-  const hasRaisedRevision = () => moves.cluster("x").status.highestRevision > 1e9;
-  await course.play(request, ["x", true], undefined, hasRaisedRevision);
-  expect(hasRaisedRevision()).toBe(true);
+  const isRestored = () => moves.claims("x").some(({ metadata }) => metadata.annotations?.[ANNOTATIONS.restoredFor]);
+  await course.play(request, ["x", true], undefined, isRestored);
+  expect(isRestored()).toBe(true);
   await play(["toggleLink"], ["toggleLink"]);
   expect(moves.primaryOf("x")).toBeUndefined();
   expect(moves.condition("x", "Ready").message).toContain("spec.ignoreSuccessor");

@@ -118,12 +118,11 @@ test("a failover through a store does not restore over a volume that it cannot b
   await play(["stopPod", "y", 1], ["write", "x"]);
   const write = moves.primaryOf("x").history.at(-1);
   await play(["loseSite", "x"], ["swapPods", "y"]);
+  const [unread] = claimUids();
   course.simulation.environment.jobs.volumeFailure = "VolumeUnreadable";
   await play(["recover", "y", true]);
-  expect([moves.condition("y", "Progressing").reason, copiesOf(write)]).toEqual(["RecoveryBlocked", 1]);
-  course.simulation.objects.patch("clusters", "y", { spec: { recovery: null } });
-  await play(["toggleLink"], ["toggleLink"], ["stopPod", "y", 0], ["recover", "y", false]);
-  expect([voters().length, copiesOf(write)]).toEqual([2, expect.toSatisfy((copies) => copies >= 1)]);
+  expect([claimUids()[0], copiesOf(write), voters()]).toEqual([unread, 1, [1, 2]]);
+  expect(moves.condition("y", "VolumesKept").message).toContain("data-y-0");
 });
 
 async function crashPromotedPod() {
