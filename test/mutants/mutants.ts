@@ -7,6 +7,7 @@ import { GUARD_MUTANTS } from "./lists/guards.ts";
 import { LEASE_MUTANTS } from "./lists/leases.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
 import { READ_MUTANTS } from "./lists/reads.ts";
+import { SEEDING_MUTANTS } from "./lists/seeding.ts";
 import { STANDBY_MUTANTS } from "./lists/standby.ts";
 import { STORE_MUTANTS } from "./lists/stores.ts";
 import { VOTE_MUTANTS } from "./lists/votes.ts";
@@ -24,6 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ETCD_PEER_MUTANTS,
   ...STORE_MUTANTS,
   ...DISASTER_MUTANTS,
+  ...SEEDING_MUTANTS,
   ...ACCESS_MUTANTS,
   ...GUARD_MUTANTS,
 ];

@@ -1,3 +1,4 @@
+import { podName } from "../../types/names.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";
@@ -7,7 +8,7 @@ import { isTrue } from "../../types/condition.ts";
 /** Returns the failure of a restore in place that cannot save the current data, and has not changed it yet. */
 export function snapshotFailure(
   { restore, snapshots }: RestoreObservation,
-  { status }: EtcdCluster,
+  { metadata, status }: EtcdCluster,
 ): JobProblem | undefined {
   if (!restore.spec.inPlace) return undefined;
   const { restoring, seed, clusterID } = status ?? {};
@@ -16,8 +17,12 @@ export function snapshotFailure(
   const isOpen = hasBegun
     ? restoring.formerClusterID !== undefined && restoring.ordinal === undefined && !seed
     : clusterID !== undefined;
-  const failed = snapshots.find(({ state, fromVolume }) =>
-    hasBegun ? fromVolume && state === "Failed" : !fromVolume && state !== "Pending" && state !== "Verified",
+  const isDamaged = (ordinal: number): boolean =>
+    status?.members?.some(({ name, damage }) => name === podName(metadata.name, ordinal) && damage) === true;
+  const failed = snapshots.find(({ state, fromVolume, ordinal }) =>
+    hasBegun
+      ? fromVolume && state === "Failed"
+      : !fromVolume && state !== "Pending" && state !== "Verified" && !isDamaged(ordinal),
   );
   if (!failed || !isOpen) return undefined;
   const ways =
@@ -31,7 +36,7 @@ export function pendingSnapshotText(
   { restore, snapshots }: RestoreObservation,
   { status }: EtcdCluster,
 ): string | undefined {
-  const isRunning = status?.members?.some(({ phase }) => phase === "Running");
+  const isRunning = status?.members?.some(({ phase, damage }) => phase === "Running" && !damage);
   if (!isRunning || restore.spec.replacedData?.discard || snapshots.some(({ state }) => state === "Verified"))
     return undefined;
   const details = snapshots.map(({ name, message }) => `; EtcdBackup ${name}: ${message}`).join("");

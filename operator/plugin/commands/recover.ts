@@ -89,7 +89,7 @@ async function amendment(session: Session, cluster: EtcdCluster, flags: Flags): 
 function describeChoice({ member, insteadOf }: Flags): string {
   if (member === undefined) return "It reads the volumes of stopped members too, and keeps the newest data.";
   if (insteadOf === undefined) return `It stops if another member has newer data than ${member}.`;
-  return `It keeps the data of ${member}. The newer writes of ${insteadOf} stay only in a backup.`;
+  return `It keeps the data of ${member}. The newer writes of ${insteadOf} stay only in a backup, or on its kept volume.`;
 }
 
 async function withAdvice(session: Session, name: string, change: Change, { member }: Flags): Promise<Progress> {

@@ -122,7 +122,8 @@ const RECOVERY = {
     },
     insteadOf: {
       type: "string",
-      description: "If another pod has newer data than member, the recovery waits until this field names that pod.",
+      description:
+        "If another pod has newer data than member, or its backup fails, the recovery waits until this field names that pod.",
       minLength: 1,
       maxLength: 63,
     },

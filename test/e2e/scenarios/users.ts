@@ -70,7 +70,7 @@ async function checkRestores(test: TestCase, cluster: ClusterUnderTest): Promise
   for (const name of ["shop", "gone"]) await allow(name, "/");
   await test.kubectl("wait", "--for=condition=Ready", "etcduser/shop", "etcduser/gone", "--timeout=60s");
   const [shop, gone] = [await test.certificate("shop", "x-client"), await test.certificate("gone", "x-client")];
-  const nobody = await test.certificate("x-connection", "x-client");
+  const unnamed = await test.certificate("x-connection", "x-client");
   await test.applyKvorum("EtcdBackup", "open", { clusterRef: { name: "x" }, storeRef: { name: "s3" } });
   await waitForVerifiedBackup(test, "open");
   await allow("shop", "/shop/");
@@ -81,7 +81,7 @@ async function checkRestores(test: TestCase, cluster: ClusterUnderTest): Promise
   const outcomes: { readonly atMs: number; readonly result: string }[] = [];
   const restore = async (name: string, meanwhile: () => Promise<void>): Promise<void> => {
     const ended = new AbortController();
-    const intruders = [shop, gone, nobody].map(async (tls) => {
+    const intruders = [shop, gone, unnamed].map(async (tls) => {
       for (; !ended.signal.aborted; await sleep(ATTEMPT_INTERVAL_MS))
         outcomes.push({ result: await put(cluster, tls, "/other", 500).catch(String), atMs: performance.now() });
     });

@@ -8,6 +8,7 @@ import { canRollBack, isSeedLost } from "./seeding.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { hasQuorum, mayHaveQuorum } from "../quorum.ts";
 import { obstaclesBeforeStop, reportObstacles } from "../lifecycle/node-obstacles.ts";
+import { memberDamage } from "../member-damage.ts";
 import { podAt } from "../member-pod.ts";
 import { replaceableClaims } from "../storage/volume-role.ts";
 import { survivors } from "../lifecycle/survivors.ts";
@@ -25,12 +26,13 @@ export function beginRestore(observation: Observation, decision: Decision): Deci
   if (obstacles.length > 0) return reportObstacles(decision, "the restore stops no pod", obstacles);
   const refusal = podAt(observation, 0)?.replacementRefusal;
   if (refusal !== undefined) return blockRestart(observation, refusal);
-  const running = survivors(observation);
+  // A damaged member refuses its snapshot, so only its volume is read.
+  const running = survivors(observation).filter(({ ordinal }) => !memberDamage(observation, ordinal));
   const { snapshots, discardsData } = request;
   if (discardsData || snapshots.some(({ state }) => state === "Verified")) return stopForRestore(observation, request);
   // The EtcdRestore reports a pending backup, and fails with a failed one.
   const isAwaited = ({ ordinal, state }: MemberSnapshot): boolean =>
-    state !== "Pending" || running.some((pod) => pod.ordinal === ordinal);
+    state === "Pending" ? running.some((pod) => pod.ordinal === ordinal) : !memberDamage(observation, ordinal);
   if (snapshots.some(isAwaited)) return decision;
   const [best] = running;
   if (!best) return stopForRestore(observation, request);

@@ -87,12 +87,22 @@ function overwritableOrdinal(observation: Observation, replacement: Replacement)
   return ordinal;
 }
 
-/** A restore whose store fails still has a cluster to return to, so its EtcdRestore fails. Any other replacement continues. */
+/**
+ * Stops at a volume that may be intact, but whose snapshot the store has failed. A restore still has a cluster to return to,
+ * so its EtcdRestore fails. A recovery may be about to pass over the newest data, so a person decides.
+ */
 function awaitFailure(observation: Observation, replacement: Replacement, { ordinal }: Claim): Decision | undefined {
   const snapshot = volumeSnapshot(replacement, ordinal);
-  if (replacement.cause !== "Restore" || snapshot?.state !== "Failed" || !canRollBack(observation)) return undefined;
-  const message = `the restore is about to roll back, because EtcdBackup ${snapshot.name} failed: ${snapshot.message}`;
-  return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
+  if (snapshot?.state !== "Failed" || !canRollBack(observation)) return undefined;
+  const failure = `EtcdBackup ${snapshot.name} failed: ${snapshot.message}`;
+  const operation = bootstrapOperation(observation);
+  if (replacement.cause === "Restore")
+    return wait("RestoringVolume", `the restore is about to roll back, because ${failure}`, RETRY_MS.pod, operation);
+  if (observation.recovery?.insteadOf !== undefined) return undefined;
+  const pod = podName(observation.cluster.name, ordinal);
+  const insist = `to continue without that data and keep its volume, set spec.recovery.insteadOf to ${pod}`;
+  const message = `${pod} may have the newest data, but has no backup: repair the store, and increase spec.recovery.attempt; ${insist}. ${failure}`;
+  return wait("RecoveryBlocked", message, RETRY_MS.pod, operation);
 }
 
 /** Lets the newest data win in a recovery, unless a person has seen it and insists on another member. */

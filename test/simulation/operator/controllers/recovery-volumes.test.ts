@@ -70,10 +70,13 @@ test("reports an unreadable volume, and completes the recovery", async () => {
   );
 });
 
-test("if the store rejects a volume's backup, the recovery completes and keeps that volume", async () => {
+test("if the store rejects a volume's backup, the recovery waits for a person, and then keeps that volume", async () => {
   const { uid } = simulation.objects.get("claims", "data-x-1").metadata;
   simulation.environment.jobs.volumeFailure = "StoreRefused";
   requestRecovery(simulation);
+  await simulation.runUntil("it is blocked", () => condition("Progressing")?.reason === "RecoveryBlocked");
+  expect([...simulation.objectNamesByUid.values()]).not.toContain("Job x-restore");
+  simulation.objects.patch("clusters", "x", { spec: { recovery: { insteadOf: "x-1" } } });
   await simulation.runUntil(
     "it has three voters",
     () => simulation.cluster().status?.voters === 3 && condition("Ready")?.status === "True",

@@ -4,7 +4,7 @@ import { BrokenRule } from "./broken-rule.ts";
 import { loginOf, MANUAL_USER } from "./user-moves.ts";
 
 /**
- * Nobody gains access through a restore or a recovery. The rule compares the users of the restored members with the
+ * No client gains access through a restore or a recovery. The rule compares the users of the restored members with the
  * specs and the Secrets, as soon as one of those members would serve a client.
  */
 export class AccessRule {

@@ -27,7 +27,7 @@ function onceSeeded(act) {
 }
 
 test.each(Array.from({ length: COURSES }, (_, index) => TEST_SEED + index))(
-  "nobody gains access through a restore, its undo or a recovery, with seed %i",
+  "no client gains access through a restore, its undo or a recovery, with seed %i",
   async (seed) => {
     const random = seededRandom(seed);
     course = await AccessCourse.start({ replicas: 2, ...(seed % 2 === 0 && AUTH_ON) });
@@ -54,7 +54,7 @@ test.each(Array.from({ length: COURSES }, (_, index) => TEST_SEED + index))(
   },
 );
 
-test("the users are right before a second member joins, and one that cannot be applied blocks nobody", async () => {
+test("the users are right before a second member joins, and one that cannot be applied blocks no other", async () => {
   course = await AccessCourse.start({ replicas: 3 });
   const { simulation, objects } = course;
   await simulation.settle(AUTH_ON);

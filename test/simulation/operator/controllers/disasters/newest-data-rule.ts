@@ -2,7 +2,7 @@ import { BrokenRule } from "./broken-rule.ts";
 import { acknowledged } from "./volume-log.ts";
 
 /**
- * Checks that a recovery through a store continues with every write that it has read from a member or a volume. If a person
+ * Checks that a recovery through a store continues with every write that it has read, or that an intact volume has. If a person
  * insists on an older member, the one that the request gives up must have those writes.
  */
 export function checkNewestData({ site, recovery, isPromoted, source, formerVolumes }, snapshots) {
@@ -11,12 +11,16 @@ export function checkNewestData({ site, recovery, isPromoted, source, formerVolu
   const read = [...snapshots.values()].filter((snapshot) => attemptOf(snapshot) === attempt);
   const givenUp = formerVolumes.find(({ pod }) => recovery.member !== undefined && pod === recovery.insteadOf);
   const accounted = new Set([source, givenUp ?? {}].flatMap(acknowledged));
+  const readable = recovery.insteadOf === undefined ? formerVolumes.filter(({ isUnreadable }) => !isUnreadable) : [];
   // The logs of two histories cannot be compared.
-  for (const { manifest, history } of read.filter(({ raft }) => raft === source.raft)) {
+  for (const { manifest, pod, history } of [...read, ...readable].filter(({ raft }) => raft === source.raft)) {
     const missing = acknowledged({ history }).filter((write) => !accounted.has(write));
     if (missing.length === 0) continue;
     const choice = `${site} continues from revision ${source.revision}`;
-    throw new BrokenRule("newest data", `${choice}, although ${manifest.backupName} has the writes ${missing.join()}`);
+    throw new BrokenRule(
+      "newest data",
+      `${choice}, although ${manifest?.backupName ?? pod} has the writes ${missing.join()}`,
+    );
   }
 }
 

@@ -85,6 +85,14 @@ test("a restore does not overwrite a volume that it cannot read", async () => {
   expect([served(), holders(2), moves.condition("x", "VolumesKept").status]).toEqual([[1], 1, "True"]);
 });
 
+test("a restore asks no damaged member for a snapshot, and keeps its volume", async () => {
+  await start(1);
+  moves.disks("x")[0].isDamaged = true;
+  await play(["write"], ["breakVolume", 0], ["restore"]);
+  const ofMembers = course.simulation.objects.list("backups").filter(({ spec }) => spec.member && !spec.fromVolume);
+  expect([ofMembers, served(), holders(2)]).toEqual([[], [1], 1]);
+});
+
 /** Only x-0 runs, which was down for the second write. */
 async function leaveLaggingMember() {
   await start(3);
@@ -108,6 +116,19 @@ test.each([
   expect(served()).toEqual(history);
   await play(["undo"]);
   expect(served()).toEqual([1, 2]);
+});
+
+test.each([
+  ["tries again", ["recoverFrom", "Any", "s"], [1, 2]],
+  ["gives that volume up", ["insist"], [1]],
+])("a recovery whose store fails for a volume stops until a person %s", async (_, move, history) => {
+  await leaveLaggingMember();
+  await playUntil("Stop", "recoverFrom", "Any", "s");
+  await course.play("breakStore", ["s", "Full"]);
+  expect([moves.condition("x", "Progressing").reason, served()]).toEqual(["RecoveryBlocked", undefined]);
+  if (move[0] !== "insist") moves.repairStores();
+  await play(move);
+  expect([served(), holders(2) > 0]).toEqual([history, true]);
 });
 
 test("a recovery prefers a later term to a longer log, and includes writes that no member has applied", async () => {

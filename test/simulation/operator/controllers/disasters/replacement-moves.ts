@@ -122,8 +122,9 @@ export class ReplacementMoves extends DisasterMoves {
     const ranked = (status.members ?? [])
       .filter(({ survivor }) => survivor)
       .toSorted((a, b) => a.survivor.rank - b.survivor.rank);
-    if (status.quorumLostAt === undefined || ranked.length === 0) return false;
-    const member = { Any: null, Newest: ranked[0].name, Oldest: ranked.at(-1).name }[choice];
+    const isBlocked = this.condition(name, "Progressing")?.reason === "RecoveryBlocked";
+    if (status.quorumLostAt === undefined || (ranked.length === 0 && !isBlocked)) return false;
+    const member = { Newest: ranked[0]?.name, Oldest: ranked.at(-1)?.name }[choice] ?? null;
     const [storeRef, attempt] = [store === undefined ? null : { name: store }, (spec.recovery?.attempt ?? 0) + 1];
     return this.#patchRecovery(name, { member, insteadOf: null, quorumLostAt: status.quorumLostAt, storeRef, attempt });
   }
@@ -136,7 +137,10 @@ export class ReplacementMoves extends DisasterMoves {
 
   /** Lets a blocked recovery continue from the newer data that it names. */
   relent(name) {
-    return this.#newerMember(name) !== undefined && this.#patchRecovery(name, { member: null, insteadOf: null });
+    const isNamed = this.cluster(name).spec.recovery?.member !== undefined;
+    return (
+      isNamed && this.#newerMember(name) !== undefined && this.#patchRecovery(name, { member: null, insteadOf: null })
+    );
   }
 
   #newerMember(name) {

@@ -103,7 +103,12 @@ describe("a recovery", () => {
       choose(0, "v1"),
     ],
     ["takes the member that a person insists on", NEWER, { member: "x-0", insteadOf: "x-1" }, choose(0, "running")],
-    ["overwrites no volume whose snapshot has failed", NEWER.with(0, failed(0, "Failed")), {}, choose(1, "v1")],
+    [
+      "overwrites no volume whose snapshot has failed",
+      NEWER.with(0, failed(0, "Failed")),
+      { insteadOf: "x-0" },
+      choose(1, "v1"),
+    ],
   ])("%s", (_, volumes, recovery, step) => {
     expect(recovering(volumes, recovery).step).toEqual(step);
   });
