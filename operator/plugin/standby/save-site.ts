@@ -3,6 +3,7 @@ import { deleteObject } from "../../kube/delete-object.ts";
 import { backupKind, clusterKind } from "../../kube/kvorum-kinds.ts";
 import { inheritedFrom, withInheritedMetadata } from "../../resources/inherited-metadata.ts";
 import { isKeptClaim } from "../../resources/storage/claim-record.ts";
+import { compareSnapshots, containsLog, type SnapshotPosition } from "../../types/backup/snapshot-position.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
@@ -58,7 +59,9 @@ export async function saveSite(site: Site, store: string, timeoutMs?: number): P
   const kept = new Set(claims.filter(isKeptClaim).map(({ metadata }) => metadata.name));
   const isOfKeptCopy = ({ spec }: EtcdBackup): boolean => kept.has(`data-${spec.member ?? ""}`);
   const all = [...ofVolumes, ...ofMember];
-  const ordered = all.filter((backup) => backup.status?.phase === "Verified").toSorted(mostAdvancedFirst);
+  const ordered = all
+    .filter((backup) => backup.status?.phase === "Verified")
+    .toSorted((a, b) => compareSnapshots(positionOf(b), positionOf(a)));
   // A kept copy may have another history under the same cluster ID.
   const needed = ordered.filter(
     (backup, rank) =>
@@ -140,15 +143,14 @@ async function backUp(saving: Saving, ordinal: number, source: "Member" | "Volum
   return backup;
 }
 
-/** Compares logs as an election does. The logs of two clusters cannot be compared, but a later one has higher revisions. */
-function mostAdvancedFirst({ status: a = {} }: EtcdBackup, { status: b = {} }: EtcdBackup): number {
-  const lead = (field: "revision" | "raftTerm" | "raftIndex"): number => (b[field] ?? 0) - (a[field] ?? 0);
-  return a.clusterID === b.clusterID ? lead("raftTerm") || lead("raftIndex") : lead("revision");
+function contains(outer: EtcdBackup, inner: EtcdBackup): boolean {
+  const isWhole = ({ status }: EtcdBackup): boolean =>
+    status?.logTrouble === undefined && status?.raftIndex !== undefined;
+  return isWhole(outer) && isWhole(inner) && containsLog(positionOf(outer), positionOf(inner));
 }
 
-/** Two logs that end in the same term are prefixes of that leader's log (Raft thesis 3.5). */
-function contains({ status: outer = {} }: EtcdBackup, { status: inner = {} }: EtcdBackup): boolean {
-  const isSameHistory = outer.clusterID === inner.clusterID && outer.raftTerm === inner.raftTerm;
-  const isSound = outer.logTrouble === undefined && inner.logTrouble === undefined;
-  return isSameHistory && isSound && (outer.raftIndex ?? 0) >= (inner.raftIndex ?? Infinity);
+function positionOf({
+  status: { clusterID, revision = 0, raftTerm = 0, raftIndex = 0 } = {},
+}: EtcdBackup): SnapshotPosition {
+  return { clusterId: clusterID, revision, raftTerm, raftIndex };
 }

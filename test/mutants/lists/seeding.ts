@@ -56,7 +56,7 @@ export const SEEDING_MUTANTS: readonly Mutant[] = [
   {
     name: "seeding-recovery-longer-log",
     rule: "A later term wins over a longer log.",
-    file: `${SEEDING}/member-snapshots.ts`,
+    file: "operator/types/backup/snapshot-position.ts",
     find: "a.raftTerm - b.raftTerm || ",
     replace: "",
     tests: EXPLORATION,

@@ -1,13 +1,9 @@
+import { compareSnapshots } from "../../../types/backup/snapshot-position.ts";
 import type { MemberSnapshot, Replacement } from "./replacement.ts";
 
 /** Lists the verified snapshots, the one with the newest data first. */
 export function newestFirst(snapshots: readonly MemberSnapshot[]): readonly MemberSnapshot[] {
   return snapshots.filter(({ state }) => state === "Verified").toSorted((a, b) => compareSnapshots(b, a));
-}
-
-/** Compares two logs as an election does (Raft thesis 3.6.1). A later cluster has other terms, and higher revisions. */
-export function compareSnapshots(a: MemberSnapshot, b: MemberSnapshot): number {
-  return a.clusterId === b.clusterId ? a.raftTerm - b.raftTerm || a.raftIndex - b.raftIndex : a.revision - b.revision;
 }
 
 /** Finds the snapshot that the replacement has requested of a volume. */

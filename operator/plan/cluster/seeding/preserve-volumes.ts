@@ -1,3 +1,4 @@
+import { compareSnapshots } from "../../../types/backup/snapshot-position.ts";
 import type { Claim, Observation, SeedRestore } from "../observation.ts";
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { Decision } from "../decision.ts";
@@ -8,7 +9,7 @@ import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { canRollBack } from "./seeding.ts";
 import { claimName, podName } from "../../../types/names.ts";
 import { claimsWithRole } from "../storage/volume-role.ts";
-import { compareSnapshots, lastCopyDoubt, newestFirst, volumeSnapshot } from "./member-snapshots.ts";
+import { lastCopyDoubt, newestFirst, volumeSnapshot } from "./member-snapshots.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 import { newerDataMessage } from "../lifecycle/survivors.ts";
 import { removeFinishedJob } from "./restore-seed-volume.ts";

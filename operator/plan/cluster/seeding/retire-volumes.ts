@@ -1,3 +1,4 @@
+import { containsLog } from "../../../types/backup/snapshot-position.ts";
 import type { Decision } from "../decision.ts";
 import type { MemberSnapshot, Replacement } from "./replacement.ts";
 import type { Observation } from "../observation.ts";
@@ -50,10 +51,10 @@ function awaitDeletions(observation: Observation, replacement: Replacement): Dec
 
 /** Deletes a snapshot whose log is a prefix of a newer one: both end in the same term, or come from the same member. */
 function dropContainedSnapshot(observation: Observation, snapshots: readonly MemberSnapshot[]): Decision | undefined {
-  const contained = snapshots.findLast(({ clusterId, raftTerm, ordinal }, index) =>
-    snapshots
-      .slice(0, index)
-      .some((newer) => newer.clusterId === clusterId && (newer.raftTerm === raftTerm || newer.ordinal === ordinal)),
+  const contains = (newer: MemberSnapshot, older: MemberSnapshot): boolean =>
+    containsLog(newer, older) || (newer.clusterId === older.clusterId && newer.ordinal === older.ordinal);
+  const contained = snapshots.findLast((older, index) =>
+    snapshots.slice(0, index).some((newer) => contains(newer, older)),
   );
   if (!contained) return undefined;
   const message = `deleting EtcdBackup ${contained.name}, because a newer snapshot has its data`;
