@@ -1,6 +1,6 @@
 import type { Client } from "../../server/client/client.ts";
 import type { AccountChange, KeyPermission, UserAccount } from "../types/user/user-account.ts";
-import { AUTH_TIMEOUT_MS } from "./authentication.ts";
+import { AUTH_TIMEOUT_MS, PASSWORD_TIMEOUT_MS } from "./authentication.ts";
 import { toEtcdResult, succeeded, type EtcdFailureKind, type EtcdResult } from "./etcd-failure.ts";
 import { newPassword } from "./password.ts";
 
@@ -96,7 +96,10 @@ function startChange(
     }
     case "AddUser": {
       const credentials = hasPassword ? { password: password ?? newPassword() } : { options: { noPassword: true } };
-      const call = auth.userAdd({ name: user, ...credentials }, OPTIONS);
+      const call = auth.userAdd(
+        { name: user, ...credentials },
+        hasPassword ? { timeoutMs: PASSWORD_TIMEOUT_MS } : OPTIONS,
+      );
       return { description: `creating user ${user}`, call, alreadyAppliedKind: "Conflict" };
     }
     case "GrantRole":

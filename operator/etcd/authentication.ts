@@ -5,6 +5,9 @@ import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 /** The timeout of auth requests. All of them go through the Raft log, including reads. */
 export const AUTH_TIMEOUT_MS = 5000;
 
+/** The timeout of those that make the member hash a password, which takes seconds under a low CPU limit. */
+export const PASSWORD_TIMEOUT_MS = 30_000;
+
 /** The name of both the user root and the role root, which grants full access. */
 const ROOT = ROOT_USER;
 

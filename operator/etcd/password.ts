@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
 import type { Client } from "../../server/client/client.ts";
-import { AUTH_TIMEOUT_MS } from "./authentication.ts";
+import { PASSWORD_TIMEOUT_MS } from "./authentication.ts";
 import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
 
-const OPTIONS = { timeoutMs: AUTH_TIMEOUT_MS } as const;
+const OPTIONS = { timeoutMs: PASSWORD_TIMEOUT_MS } as const;
 
 /** How a password compares with the one that etcd has. */
 export type PasswordMatch = "Matches" | "Differs" | "Unknown";

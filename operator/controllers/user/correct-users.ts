@@ -24,6 +24,8 @@ import { passwordDigest, storedPassword } from "./user-secret.ts";
 
 /** How many users are corrected at once. Their requests then share the member's syncs. */
 const MAX_CONCURRENT_USERS = 16;
+/** The member hashes each password. With a CPU limit, more hashes at once would only miss their deadlines together. */
+const MAX_CONCURRENT_PASSWORDS = 2;
 
 /** The member with the restored data. */
 export interface RestoredMember {
@@ -56,12 +58,23 @@ export async function correctUsers(
   const deleted = await inBatches(deletions, (correction) => deleteAccount(client, correction));
   if (!deleted.ok) return deleted;
   const changes = corrections.filter((correction) => correction.kind !== "Delete");
-  const refused = await inBatches(changes, async (correction) => {
+  const change = async (correction: (typeof changes)[number]): Promise<EtcdResult<string | undefined>> => {
     const result = await changeUser(member, correction);
     if (result.ok) return succeeded(undefined);
     return isTransient(result.failure) ? result : deleteAccount(client, correction);
-  });
-  return refused.ok ? succeeded([...deleted.value, ...refused.value].filter((name) => name !== undefined)) : refused;
+  };
+  const plain = await inBatches(
+    changes.filter(({ hasPassword }) => !hasPassword),
+    change,
+  );
+  if (!plain.ok) return plain;
+  const hashed = await inBatches(
+    changes.filter(({ hasPassword }) => hasPassword),
+    change,
+    MAX_CONCURRENT_PASSWORDS,
+  );
+  if (!hashed.ok) return hashed;
+  return succeeded([...deleted.value, ...plain.value, ...hashed.value].filter((name) => name !== undefined));
 }
 
 function declaredUsers(dependencies: ControllerDependencies, cluster: EtcdCluster): ReadonlyMap<string, DeclaredUser> {
@@ -115,10 +128,11 @@ async function deleteAccount(client: Client, names: UserCorrection): Promise<Etc
 async function inBatches<Item, Value>(
   items: readonly Item[],
   request: (item: Item) => Promise<EtcdResult<Value>>,
+  size = MAX_CONCURRENT_USERS,
 ): Promise<EtcdResult<readonly Value[]>> {
   const values: Value[] = [];
-  for (let start = 0; start < items.length; start += MAX_CONCURRENT_USERS) {
-    for (const result of await Promise.all(items.slice(start, start + MAX_CONCURRENT_USERS).map(request))) {
+  for (let start = 0; start < items.length; start += size) {
+    for (const result of await Promise.all(items.slice(start, start + size).map(request))) {
       if (!result.ok) return result;
       values.push(result.value);
     }

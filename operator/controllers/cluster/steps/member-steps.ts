@@ -18,6 +18,7 @@ import { peerUrl } from "../../../types/names.ts";
 import { findDifferingUser } from "../../user/find-differing-user.ts";
 import { recordStandbyUsers } from "../../user/record-from-standby.ts";
 import { clusterClients } from "../cluster-clients.ts";
+import { deleteRevocations } from "../../user/stored-revocations.ts";
 import type { Observed } from "../observe/observe-cluster.ts";
 import { clientEndpoint } from "../observe/probe-members.ts";
 import { StepError } from "./step-error.ts";
@@ -49,6 +50,7 @@ export const MEMBER_STEPS = {
     await recordStandbyUsers(context.dependencies, context.cluster);
     const user = await findDifferingUser(context.dependencies, context.cluster);
     if (user !== undefined) return { cause: `give EtcdUser ${user} the primary's spec and password` };
+    await deleteRevocations(context.dependencies, context.cluster);
     return toOutcome(switchOver(anyVoter(context), number));
   },
   EnableAuth: (_, context) => toOutcome(enableAuth(anyVoter(context))),

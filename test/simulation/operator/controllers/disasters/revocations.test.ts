@@ -69,3 +69,21 @@ test("the record of another outage is deleted, and revokes nothing", async () =>
   await course.failOver();
   expect([course.logins, course.simulation.objects.find("secrets", "y.revocations")]).toEqual([before, undefined]);
 });
+
+test("a switchover deletes the record of an earlier failover", async () => {
+  course = await LoginCourse.start(true);
+  course.recordRevocations(ALLOWED);
+  expect(await course.trySwitchover()).toBe(true);
+  expect(course.simulation.objects.find("secrets", "y.revocations")).toBeUndefined();
+});
+
+test("a restore lets the member hash only two passwords at once", async () => {
+  course = await LoginCourse.start(true);
+  await course.addUsers(Object.fromEntries(Array.from({ length: 6 }, (_, index) => [`user${index}`, "Password"])));
+  expect(await course.trySwitchover()).toBe(true);
+  const { calls } = course.simulation.members;
+  calls.length = 0;
+  await course.restoreInPlace();
+  const batches = calls.join(" ").match(/(userAdd ?)+/g);
+  expect(Math.max(...batches.map((batch) => batch.trim().split(" ").length))).toBe(2);
+});
