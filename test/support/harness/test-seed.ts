@@ -6,3 +6,8 @@ export const TEST_SEED = Number(seedText);
 
 /** Whether the randomized tests that have two sizes run their longer cases, as the searches of `npm run verify` do. */
 export const HAS_LONG_CASES: boolean = process.env["KVORUM_LONG_CASES"] === "1";
+
+/** Lists the seeds of a simulation's courses, from `TEST_SEED` on. `KVORUM_COURSES` overrides their number. */
+export function courseSeeds(count: number): readonly number[] {
+  return Array.from({ length: Number(process.env["KVORUM_COURSES"] ?? count) }, (_, index) => TEST_SEED + index);
+}

@@ -59,7 +59,7 @@ export const OPERATOR_STEPS: readonly Step[] = [
     "disasters-explored",
     "Two simulated sites meet random disasters",
     [],
-    search(withLongCases(testFiles("disasters/exploration", "disasters/logins"))),
+    search(withLongCases(testFiles("disasters/exploration", "disasters/access", "disasters/logins"))),
   ),
   step(
     "plan-explored",

@@ -2,7 +2,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { AuthStore } from "../../../../../server/auth/auth-store.ts";
 import { DomainError } from "../../../../../server/base/domain-error.ts";
 import { seededRandom } from "../../../../../server/base/prng.ts";
-import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { courseSeeds } from "../../../../support/harness/test-seed.ts";
 import { IMAGE_WITHOUT_HOLD } from "../simulated-members.ts";
 import { AccessCourse } from "./access-course.ts";
 import { copyUsers, MANUAL_USER } from "./user-moves.ts";
@@ -26,7 +26,7 @@ function onceSeeded(act) {
   };
 }
 
-test.each(Array.from({ length: COURSES }, (_, index) => TEST_SEED + index))(
+test.each(courseSeeds(COURSES))(
   "no client gains access through a restore, its undo or a recovery, with seed %i",
   async (seed) => {
     const random = seededRandom(seed);

@@ -1,10 +1,9 @@
 import { test } from "vitest";
-import { HAS_LONG_CASES, TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { courseSeeds, HAS_LONG_CASES } from "../../../../support/harness/test-seed.ts";
 import { DisasterCourse, PAIRS } from "./disaster-course.ts";
 import { ReplacementCourse } from "./replacement-course.ts";
 
-const COURSES = Number(process.env["KVORUM_COURSES"] ?? (HAS_LONG_CASES ? 9 : PAIRS));
-const SEEDS = Array.from({ length: COURSES }, (_, index) => TEST_SEED + index);
+const SEEDS = courseSeeds(HAS_LONG_CASES ? 9 : PAIRS);
 const EPISODES = HAS_LONG_CASES ? 3 : 1;
 const CLUSTERS = [
   () => ReplacementCourse.start(1),

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "vitest";
 import { seededRandom } from "../../../../../server/base/prng.ts";
-import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { courseSeeds } from "../../../../support/harness/test-seed.ts";
 import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 import { createSite, deleteSite, waitForRoles } from "../two-sites.ts";
 import { LoginCourse } from "./login-course.ts";
@@ -36,44 +36,41 @@ const IN_STANDBY = [
   () => course.patch({ auth: { enabled: !course.simulation.cluster("y").spec.auth.enabled } }),
 ];
 
-test.each(Array.from({ length: COURSES }, (_, index) => TEST_SEED + index))(
-  "a standby that becomes the primary changes no login, with seed %i",
-  async (seed) => {
-    const random = seededRandom(seed);
-    const pick = (items) => items[random.below(items.length)];
-    const diverge = (changes, applies) => {
-      for (let count = random.below(3); count > 0; count--) {
-        const name = pick(Object.keys(USERS));
-        if (applies(name)) pick(changes)(name);
-      }
-    };
-    const changePrimary = () => diverge(IN_PRIMARY, hasUser);
-    const changeStandby = () => diverge(IN_STANDBY, (name) => objects().find("users", name));
-    course = await LoginCourse.start(random.below(4) > 0);
-    await course.addUsers(USERS);
-    const isSwitchover = seed % 3 === 0;
-    if (!isSwitchover) {
-      changePrimary();
-      changeStandby();
-      await pick([() => course.settle(), () => course.expireCaches(), () => course.restartOperator()])();
+test.each(courseSeeds(COURSES))("a standby that becomes the primary changes no login, with seed %i", async (seed) => {
+  const random = seededRandom(seed);
+  const pick = (items) => items[random.below(items.length)];
+  const diverge = (changes, applies) => {
+    for (let count = random.below(3); count > 0; count--) {
+      const name = pick(Object.keys(USERS));
+      if (applies(name)) pick(changes)(name);
     }
-    if (random.below(2) === 0) course.delayUsers();
+  };
+  const changePrimary = () => diverge(IN_PRIMARY, hasUser);
+  const changeStandby = () => diverge(IN_STANDBY, (name) => objects().find("users", name));
+  course = await LoginCourse.start(random.below(4) > 0);
+  await course.addUsers(USERS);
+  const isSwitchover = seed % 3 === 0;
+  if (!isSwitchover) {
     changePrimary();
     changeStandby();
+    await pick([() => course.settle(), () => course.expireCaches(), () => course.restartOperator()])();
+  }
+  if (random.below(2) === 0) course.delayUsers();
+  changePrimary();
+  changeStandby();
 
-    const before = course.logins;
-    course.simulation.disturb = () => expect(course.logins).toEqual(before);
-    if (!isSwitchover || !(await course.trySwitchover())) {
-      await course.cutLink();
-      changeStandby();
-      await course.failOver(seed % 3 === 1 ? {} : { storeRef: { name: "s" } });
-      await pick([() => course.settle(), () => course.restoreInPlace(), () => course.adopt()])();
-    }
-    await course.restartOperator();
-    await course.expireCaches();
-    expect(course.logins).toEqual(before);
-  },
-);
+  const before = course.logins;
+  course.simulation.disturb = () => expect(course.logins).toEqual(before);
+  if (!isSwitchover || !(await course.trySwitchover())) {
+    await course.cutLink();
+    changeStandby();
+    await course.failOver(seed % 3 === 1 ? {} : { storeRef: { name: "s" } });
+    await pick([() => course.settle(), () => course.restoreInPlace(), () => course.adopt()])();
+  }
+  await course.restartOperator();
+  await course.expireCaches();
+  expect(course.logins).toEqual(before);
+});
 
 test("a stale EtcdUser is reported, and each part applies once a person changes it", async () => {
   course = await LoginCourse.start();
