@@ -397,7 +397,7 @@ export interface FinalBackup {
   readonly purpose: "Final" | "Compare";
 }
 
-/** Delete an EtcdBackup with its snapshot, because another one has its data. */
+/** Delete an EtcdBackup with its snapshot, because another one has its data, or its request has ended. */
 export interface DeleteBackup {
   readonly kind: "DeleteBackup";
   readonly name: string;

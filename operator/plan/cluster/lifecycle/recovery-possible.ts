@@ -74,13 +74,16 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
     return { type, status: "False", reason: "QuorumLost", message };
   }
   const store = promotionObstacle(observation, best) === undefined ? "" : ", storeRef: {name: STORE}";
+  // A stopped member's volume may be newer, so a recovery through a store names a member only between two histories.
+  const member =
+    store === "" || dependsOnPartner(observation) || hasDiverged(observation) ? `member: ${best.name}, ` : "";
   const sentences = [
     ...all.map((survivor) => describeSurvivor(observation, survivor, lostAt)),
     ...newerPartner(observation, best.process.revision),
     ...silentStandbyMembers(observation),
     ...blindSpot(observation),
     ...(observation.recovery?.isCurrent === false ? ["spec.recovery refers to a different outage and is ignored"] : []),
-    `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {member: ${best.name}, quorumLostAt: "${lostAt}"${store}}`,
+    `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {${member}quorumLostAt: "${lostAt}"${store}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }

@@ -1,6 +1,7 @@
 import { RETRY_MS, act, wait } from "../make-decision.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
+import { areMembersResuming } from "../membership/quorum-lost.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, unhealthyPodMessage } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
@@ -47,7 +48,11 @@ export function beginRecovery(observation: Observation): Decision | undefined {
       ? beginPromotion(observation, copy)
       : blocked(observation, `${copy.name} can only be promoted on its volume: remove spec.recovery.storeRef`);
   const chosen = survivors(observation).find(isNamed);
-  if (!chosen) return blocked(observation, notSurvivorMessage(observation, recovery));
+  // A changed request rolls back first, and the members then need time to start.
+  if (!chosen)
+    return areMembersResuming(observation)
+      ? undefined
+      : blocked(observation, notSurvivorMessage(observation, recovery));
   const obstacle =
     (recovery.isInPlace ? promotionObstacle(observation, chosen) : recovery.imageProblem) ??
     newerMember(observation, recovery, chosen);

@@ -102,7 +102,7 @@ function awaitFailure(observation: Observation, replacement: Replacement, { ordi
   if (observation.recovery?.insteadOf !== undefined) return undefined;
   const pod = podName(observation.cluster.name, ordinal);
   const insist = `to continue without that data and keep its volume, set spec.recovery.insteadOf to ${pod}`;
-  const message = `${pod} may have the newest data, but has no backup: repair the store, and increase spec.recovery.attempt; ${insist}. ${failure}`;
+  const message = `${pod} may have the newest data, but has no backup: remove the cause, and increase spec.recovery.attempt; ${insist}. ${failure}`;
   return wait("RecoveryBlocked", message, RETRY_MS.pod, operation);
 }
 

@@ -2,6 +2,7 @@ import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
+import { unlessBackingOff } from "../refusal-backoff.ts";
 import type { Replacement } from "./replacement.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { canRollBack, isLeftBehind, revocablePod } from "./seeding.ts";
@@ -28,7 +29,7 @@ const ROLLBACKS = {
  * The rollback does not wait for a terminating pod whose node may be dead. If that pod still runs, it is
  * either a former member, or a seed that has no permit and therefore cannot serve.
  */
-export function rollBack(observation: Observation, { cause }: Replacement): Decision {
+export function rollBack(observation: Observation, { cause, snapshots }: Replacement): Decision {
   const { seedRestore, pods, statefulSet, cluster } = observation;
   const { reason, message } = ROLLBACKS[cause];
   const seedPod = canRollBack(observation) ? undefined : revocablePod(observation);
@@ -36,6 +37,10 @@ export function rollBack(observation: Observation, { cause }: Replacement): Deci
   const resuming = operationFor(observation, "Resume", cluster.name);
   if (seedRestore && seedRestore.job.kind !== "Missing" && seedRestore.job.kind !== "Terminating")
     return act({ kind: "DeleteRestoreJob" }, reason, message, resuming);
+  // The member's start would fail this backup, and a repeated request would find that failure.
+  const { name } = snapshots.find(({ fromVolume, state }) => fromVolume && state === "Pending") ?? {};
+  const deleting = name === undefined ? undefined : act({ kind: "DeleteBackup", name }, reason, message, resuming);
+  if (deleting && unlessBackingOff(observation, deleting)) return deleting;
   if ((statefulSet?.replicas ?? 0) > 0)
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, reason, message, resuming);
   const isJobStopping =

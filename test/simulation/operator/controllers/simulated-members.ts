@@ -372,6 +372,12 @@ export class SimulatedMembers {
     return json(200, {});
   }
 
+  /** A seed can lose its disk before the operator sees it run. The snapshot is then restored again, above its revisions. */
+  #supersedesLostSeed(earlier: SimulatedRaft, { preparedRevision = 0 }: Disk): boolean {
+    const isLost = this.disks.values().every(({ raft }) => raft !== earlier);
+    return isLost && earlier.revisionOffset > 0 && preparedRevision > earlier.revisionOffset + earlier.history.length;
+  }
+
   /**
    * Bootstraps or joins the cluster with the pod's permit, and returns whether a member was started. A permit for a
    * member that was removed has no effect.
@@ -380,7 +386,8 @@ export class SimulatedMembers {
     const { permit, memberId } = disk;
     if (!permit || memberId !== undefined || permit.podUid !== podUid || disk.incarnation !== clusterUid) return false;
     if (permit.mode !== "Join") {
-      if (this.rafts.has(clusterUid)) throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
+      if (this.rafts.has(clusterUid) && !this.#supersedesLostSeed(this.rafts.get(clusterUid), disk))
+        throw new InvariantViolation(`${name} bootstraps ${cluster} a second time`);
       disk.memberId = this.#bootstrap(clusterUid, permit.initialCluster[0].peerUrls[0]);
       const { history = disk.snapshot?.history ?? [], preparedRevision = history.length } = disk;
       const revisionOffset = preparedRevision - history.length;

@@ -131,6 +131,26 @@ test.each([
   expect([served(), holders(2) > 0]).toEqual([history, true]);
 });
 
+test("a blocked recovery that is changed is not blocked again while its members restart", async () => {
+  await leaveLaggingMember();
+  await play(["recoverFrom", "Oldest", "s"]);
+  const reasons = new Set();
+  const record = () => void (status().restoring || reasons.add(moves.condition("x", "Progressing").reason));
+  await course.play("relent", ["x"], undefined, record);
+  expect([served(), reasons.has("Resuming"), reasons.has("RecoveryBlocked")]).toEqual([[1, 2], true, false]);
+});
+
+test("a recovery that is withdrawn while it reads a volume leaves no unfinished backup", async () => {
+  await leaveLaggingMember();
+  const ofVolumes = () => course.simulation.objects.list("backups").filter(({ spec }) => spec.fromVolume);
+  course.simulation.eventsPerReconcile = 1;
+  await course.play("recoverFrom", ["x", "Any", "s"], undefined, () => ofVolumes().length > 0);
+  await play(["withdraw"]);
+  expect(ofVolumes()).toEqual([]);
+  await play(["recoverFrom", "Any", "s"]);
+  expect(served()).toEqual([1, 2]);
+});
+
 test("a recovery prefers a later term to a longer log, and includes writes that no member has applied", async () => {
   await start(3);
   await play(["stopLeader"], ["crashAllBut", 0], ["recoverFrom", "Any", "s"]);
