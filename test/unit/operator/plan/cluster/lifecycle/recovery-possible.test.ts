@@ -22,7 +22,7 @@ test("lists the survivor with the highest revision first, and suggests the spec.
   expect(message.split(". ")).toEqual([
     "x-2 has revision 70, term 3, last contact 2026-01-02T03:04:05Z; later revisions would be lost (none observed)",
     "x-1 has revision 50, term 4, last contact 2026-01-02T03:04:05Z; later revisions would be lost (at least 20)",
-    'If the other members cannot return, set spec.recovery: {member: x-2, quorumLostAt: "2026-01-02T03:04:05Z", storeRef: {name: STORE}}',
+    'If the other members cannot return, set spec.recovery: {quorumLostAt: "2026-01-02T03:04:05Z", storeRef: {name: STORE}}',
   ]);
 });
 
@@ -37,7 +37,7 @@ test.each([
 ])("ranks survivors as an election would, given one that has %s", (_, other, best) => {
   const pods = [unreachable(0), withLog(1, 60, { index: 60, term: 2 }), other, unreachable(3), unreachable(4)];
   const { message } = recoveryPossible(observed(5, { members: undefined, pods }), QUORUM_LOST);
-  expect(message).toContain(`set spec.recovery: {member: ${best},`);
+  expect(message).toMatch(new RegExp(`^${best} has revision`));
 });
 
 test("does not count the revisions that a survivor's log may hold as lost", () => {
@@ -202,7 +202,7 @@ test("marks no member as a survivor while a running majority needs no recovery",
   expect(withSurvivors(rows, lost, QUORUM_LOST)).toEqual(rows);
 });
 
-test("of two survivors with the same commits, suggests the one with the later term", () => {
+test("of two survivors with the same commits, ranks the one with the later term first", () => {
   const lost = observed(5, { members: undefined, pods: [BEHIND, survivor(1, 3, 17)] });
-  expect(recoveryPossible(lost, QUORUM_LOST).message).toContain("set spec.recovery: {member: x-1,");
+  expect(recoveryPossible(lost, QUORUM_LOST).message).toMatch(/^x-1 has revision/);
 });
