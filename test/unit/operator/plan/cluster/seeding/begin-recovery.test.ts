@@ -105,7 +105,7 @@ test("the status advises a recovery from the intact survivor, and says that the 
   const damaged = pod(0, { process: running(0, { healthy: false, lastEntry, damage }) });
   const pods = [damaged, survivor(1), ...[2, 3, 4].map((ordinal) => waiting(ordinal, "Empty"))];
   const observation = observed(5, { members: undefined, pods });
-  expect(recoveryPossible(observation, plan(observation)).message).toMatch(/x-0 has .*is damaged.*member: x-1,/);
+  expect(recoveryPossible(observation, plan(observation)).message).toMatch(/^x-1 has .*x-0 has .*is damaged/);
 });
 
 test.each([
