@@ -9,7 +9,7 @@ import type { TestCase } from "../harness/test-case.ts";
 
 /** Two of three members fail to start. The data of one is intact, and the data of the other is damaged. */
 export const scenario: Scenario = {
-  title: "a recovery backs up the volume of a member that does not start, and skips a damaged volume",
+  title: "a recovery backs up the volume of a member that does not start, and keeps a damaged volume",
   needsS3: true,
   run: async (test) => {
     const originalCluster = await test.createCluster("x", { replicas: 3 });
@@ -26,6 +26,15 @@ export const scenario: Scenario = {
     });
 
     await followRunbook(test, "quorum-lost.md#recover", { POD: "x-2", STORE: "s3" });
+    await recoveredCluster.waitFor(
+      "three members serve beside the damaged volume",
+      ({ status }) => {
+        const isKept = findCondition(status?.conditions, "VolumesKept")?.message.includes("data-x-0") === true;
+        return isKept && status.voters === 3 && findCondition(status.conditions, "Ready")?.status === "True";
+      },
+      240_000,
+    );
+    await followRunbook(test, "copy-kept.md#release-a-copy", { POD: "x-0" });
     await recoveredCluster.waitUntilSettled(3);
     const { items } = JSON.parse(await test.kubectl("get", "etcdbackups", "-o=json")) as { items: EtcdBackup[] };
     const [damaged, intact, survivor] = ["x-0", "x-1", "x-2"].map(

@@ -1,7 +1,7 @@
 import type { Mutant } from "../mutant.ts";
 
 const SEEDING = "operator/plan/cluster/seeding";
-const EXPLORATION = "test/simulation/operator/controllers/disasters/exploration.test.ts";
+const EXPLORATION = "test/simulation/operator/controllers/disasters/exploration-of-replacements.test.ts";
 
 /** Bugs through which a restore or a recovery loses the replaced data, or continues from older data. */
 export const SEEDING_MUTANTS: readonly Mutant[] = [

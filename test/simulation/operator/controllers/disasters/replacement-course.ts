@@ -115,13 +115,20 @@ export class ReplacementCourse extends DisasterCourse {
     return this.play("recoverFrom", [this.site, this.#pick(["Any", "Newest", "Oldest"]), store], 1);
   }
 
-  /** Clients write whenever the cluster serves, until a mishap strikes in a random round. */
+  /** Clients write whenever the cluster serves, until a mishap strikes. */
   async #interfere() {
-    for (let round = this.#random.below(PROCEDURE_ROUNDS); round > 0; round--) {
+    const mishap = this.#pick(MISHAPS);
+    // Only a few rounds lie between the stop and the choice of the data.
+    const isAtStop = mishap === "breakStore" && this.#oneIn(2);
+    const isDue = () => isAtStop && this.moves.cluster(this.site).status.seeding?.phase === "Stop";
+    for (
+      let round = isAtStop ? PROCEDURE_ROUNDS : this.#random.below(PROCEDURE_ROUNDS);
+      round > 0 && !isDue();
+      round--
+    ) {
       this.moves.write(this.site);
       await this.play("wait", [], 1);
     }
-    const mishap = this.#pick(MISHAPS);
     if (mishap === "breakStore") await this.#breakStore(1);
     else await this.play(mishap, [this.site, this.#oneIn(2) ? 0 : this.#ordinal()], 1);
     await this.play("wait");
