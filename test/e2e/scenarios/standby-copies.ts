@@ -67,7 +67,8 @@ async function releaseAndRejoin(two) {
   const refusal = await two.follow(REJOIN).catch(String);
   two.test.check(refusal.includes("has no host"), `east needs hosts for the further pods\n${refusal}`);
   for (const pod of ["west-1", "west-2"]) await two.follow("copy-kept.md#release-a-copy", withVariables(`POD=${pod}`));
-  const hasMovedBack = async () => (await two.sites.west.objects.pods("west")).length === 3;
+  const hasMovedBack = async () =>
+    (await two.cluster("west")).status.members.map(({ name }) => name).join() === "west-0,west-1,west-2";
   await waitUntil("west is back on its first pods", hasMovedBack, { ...WAIT, timeoutMs: 600_000 });
   await two.waitForReason("west", "Progressing", "AsWanted");
   const output = await two.follow(REJOIN);
