@@ -119,8 +119,7 @@ test("a failover through a store does not restore over a volume that it cannot b
   const write = moves.primaryOf("x").history.at(-1);
   await play(["loseSite", "x"], ["swapPods", "y"]);
   const [unread] = claimUids();
-  course.simulation.environment.jobs.volumeFailure = "VolumeUnreadable";
-  await play(["recover", "y", true]);
+  await play(["breakVolume", "y", 0], ["recover", "y", true]);
   expect([claimUids()[0], copiesOf(write), voters()]).toEqual([unread, 1, [1, 2]]);
   expect(moves.condition("y", "VolumesKept").message).toContain("data-y-0");
 });

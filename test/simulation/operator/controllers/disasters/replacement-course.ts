@@ -69,7 +69,9 @@ export class ReplacementCourse extends DisasterCourse {
     await this.play("repairStores");
     await this.play("startPods", [site]);
     for (let attempt = 0; attempt < MAX_ATTEMPTS && !isDone(); attempt++) {
-      if ((await this.play(choice, [site])) || (await this.play("recoverFrom", [site, "Newest", "s"]))) continue;
+      const isCopy = moves.condition(site, "RecoveryPossible").message.includes("a copy from before the failover");
+      const request = [site, "Newest", isCopy ? undefined : "s"];
+      if ((await this.play(choice, [site])) || (await this.play("recoverFrom", request))) continue;
       const isStillRequested = (await this.play("withdraw", [site])) || (await this.play("cancelRestores"));
       if (!isStillRequested) await this.play(this.#isStandby ? "followAdvice" : "restore", [site]);
     }
