@@ -16,7 +16,7 @@ const PAGE = "docs/operator/failover.md";
 export async function requireServingPrimary({ session, cluster }: Site): Promise<void> {
   const { metadata, status } = cluster;
   const refuse = (cause: string): never => {
-    throw new PluginError(`${metadata.name} is not the serving primary, because ${cause}: nothing was changed`);
+    throw new PluginError(`${metadata.name} is not the serving primary, because ${cause}: no volume was deleted`);
   };
   if (status?.partner?.role !== "Primary") refuse(`its role is ${status?.partner?.role ?? "unknown"}`);
   if (metadata.deletionTimestamp !== undefined || status?.restoring) refuse("it is being deleted or rebuilt");

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
 /**
- * Polls until the callback returns a value other than undefined. On timeout it throws, with the callback's last error
+ * Polls until the callback returns a value other than undefined or false. On timeout it throws, with the callback's last error
  * as the cause.
  */
 export async function waitUntil<T>(
   description: string,
-  poll: () => Promise<T | undefined> | T | undefined,
+  poll: () => Promise<T | undefined | false> | T | undefined | false,
   options: { readonly timeoutMs?: number; readonly everyMs?: number } = {},
 ): Promise<T> {
   const { timeoutMs = 60_000, everyMs = 50 } = options;
@@ -15,7 +15,7 @@ export async function waitUntil<T>(
   do {
     try {
       const result = await poll();
-      if (result !== undefined) return result;
+      if (result !== undefined && result !== false) return result;
     } catch (error) {
       lastError = error;
     }
