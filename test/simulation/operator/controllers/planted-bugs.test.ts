@@ -6,15 +6,12 @@ import { SCENARIOS } from "./scenarios.ts";
 
 // Neither of these bugs has any effect unless the operator crashes.
 vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async (original) => {
-  const { recordStatus } = await original<{ recordStatus: typeof realRecordStatus }>();
+  const { recordStatus, ...others } = await original<{ recordStatus: typeof realRecordStatus }>();
   return {
+    ...others,
     /** Records the seed, which is the first member of a new cluster, as started as soon as it is chosen. */
-    recordStatus: (...[dependencies, cluster, update]: Parameters<typeof realRecordStatus>) =>
-      recordStatus(
-        dependencies,
-        cluster,
-        update.seed ? { ...update, seed: { ...update.seed, started: true } } : update,
-      ),
+    recordStatus: (...[context, update]: Parameters<typeof realRecordStatus>) =>
+      recordStatus(context, update.seed ? { ...update, seed: { ...update.seed, started: true } } : update),
   };
 });
 vi.mock("../../../../operator/resources/backup/requested-backup.ts", async (original) => {
