@@ -1,5 +1,5 @@
-import type { Client } from "../../../server/client/client.ts";
 import { changeAccount, listUsers, readAccount, readRoles } from "../../etcd/accounts.ts";
+import type { MemberClients } from "../../etcd/endpoint-clients.ts";
 import { isTransient, succeeded, type EtcdResult } from "../../etcd/etcd-failure.ts";
 import { ensurePassword, newPassword } from "../../etcd/password.ts";
 import { keyOf } from "../../kube/object-key.ts";
@@ -21,6 +21,8 @@ import { currentRevocations } from "./stored-revocations.ts";
 import { BY_CLUSTER_OF_USER } from "./user-indexes.ts";
 import { desiredAccount, observeUser } from "./user-observation.ts";
 import { passwordDigest, storedPassword } from "./user-secret.ts";
+
+type Client = ReturnType<MemberClients["clientFor"]>;
 
 /** How many users are corrected at once. Their requests then share the member's syncs. */
 const MAX_CONCURRENT_USERS = 16;

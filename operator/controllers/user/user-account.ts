@@ -3,7 +3,7 @@ import { failed, type EtcdResult } from "../../etcd/etcd-failure.ts";
 import type { MemberClients } from "../../etcd/endpoint-clients.ts";
 import { comparePassword, ensurePassword, type PasswordMatch } from "../../etcd/password.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { pendingAccess } from "../../types/cluster/pending-access.ts";
+import { pendingAccess } from "../../types/cluster/incarnation.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
 import { userName, userRole } from "../../types/user/user-names.ts";

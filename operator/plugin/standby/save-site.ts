@@ -144,8 +144,6 @@ async function backUp(saving: Saving, ordinal: number, source: "Member" | "Volum
 }
 
 function contains(outer: EtcdBackup, inner: EtcdBackup): boolean {
-  const isWhole = ({ status }: EtcdBackup): boolean =>
-    status?.logTrouble === undefined && status?.raftIndex !== undefined;
   return isWhole(outer) && isWhole(inner) && containsLog(positionOf(outer), positionOf(inner));
 }
 
@@ -153,4 +151,8 @@ function positionOf({
   status: { clusterID, revision = 0, raftTerm = 0, raftIndex = 0 } = {},
 }: EtcdBackup): SnapshotPosition {
   return { clusterId: clusterID, revision, raftTerm, raftIndex };
+}
+
+function isWhole({ status }: EtcdBackup): boolean {
+  return status?.logTrouble === undefined && status?.raftIndex !== undefined;
 }

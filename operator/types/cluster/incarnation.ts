@@ -1,5 +1,6 @@
 import type { EtcdCluster } from "./etcd-cluster.ts";
 import { LABELS } from "../names.ts";
+import type { PendingAccess } from "./pending-access.ts";
 
 /**
  * Returns the ID of the cluster's current incarnation, which the API calls `life`. An incarnation is the cluster's data
@@ -45,4 +46,10 @@ export function isIncarnationOf(clusterUid: string, incarnation: string): boolea
  */
 export function wasBootstrapped({ status }: Pick<EtcdCluster, "status">): boolean {
   return status?.clusterID !== undefined || status?.life !== undefined;
+}
+
+/** Returns `status.pendingAccess` if it is about the cluster's current data, and not about data that another restore has replaced. */
+export function pendingAccess(cluster: EtcdCluster): PendingAccess | undefined {
+  const pending = cluster.status?.pendingAccess;
+  return pending?.life === incarnationOf(cluster) ? pending : undefined;
 }

@@ -1,7 +1,5 @@
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { flag, text } from "../schema/status-fields.ts";
-import type { EtcdCluster } from "./etcd-cluster.ts";
-import { incarnationOf } from "./incarnation.ts";
 
 /** The schema of `status.pendingAccess`. */
 export const PENDING_ACCESS = {
@@ -18,9 +16,3 @@ export const PENDING_ACCESS = {
 
 /** `status.pendingAccess`. */
 export type PendingAccess = FromSchema<typeof PENDING_ACCESS>;
-
-/** Returns the record if it is about the cluster's current data, and not about data that another restore has replaced. */
-export function pendingAccess(cluster: EtcdCluster): PendingAccess | undefined {
-  const pending = cluster.status?.pendingAccess;
-  return pending?.life === incarnationOf(cluster) ? pending : undefined;
-}

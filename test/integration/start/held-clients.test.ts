@@ -66,7 +66,7 @@ test("a restored member serves only the operator until it is told to admit its c
   expect([gateway.status, (await gateway.json()).message]).toEqual([503, HELD]);
   const snapshot = await fetch(`${server.clientUrl}/v3/maintenance/snapshot`, { method: "POST", body: "{}" });
   expect(await snapshot.text()).toContain(HELD);
-  const peerUrls = [`http://127.0.0.1:${await freePorts(1)}`];
+  const peerUrls = [`http://127.0.0.1:${(await freePorts(1))[0]}`];
   const refused = [
     app.put("key", "other"),
     app.call(Maintenance.method.status, {}),

@@ -7,7 +7,11 @@ import { type World, newClaim, slotAt } from "./world.ts";
  * Executes one step of restoring a backup into the first member's volume, and returns whether the step succeeded.
  * `incarnation` identifies the restored data. Each in-place restore starts a new incarnation.
  */
-export function fillVolume(world: World, step: Step, incarnation: number): boolean {
+export function fillVolume(
+  world: World,
+  step: Extract<Step, { kind: "CreateSeedClaim" | "CreateRestoreJob" | "MarkFilled" | "DeleteRestoreJob" }>,
+  incarnation: number,
+): boolean {
   const slot = slotAt(world, 0);
   switch (step.kind) {
     case "CreateSeedClaim":

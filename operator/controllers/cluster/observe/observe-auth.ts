@@ -11,8 +11,7 @@ import { podModes, desiredTls } from "../../tls/observe-tls.ts";
 import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
 import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
-import { pendingAccess } from "../../../types/cluster/pending-access.ts";
-import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
+import { wasBootstrapped, pendingAccess } from "../../../types/cluster/incarnation.ts";
 import { followsPartner } from "../../../types/cluster/partner-state.ts";
 
 /** How long a result that agrees with the spec is cached. Each query adds an entry to the members' Raft log. */

@@ -7,8 +7,8 @@ import type { GrantAdopt, GrantJoin, GrantSeed } from "../../../plan/cluster/ste
 import { accessToCorrect, restoredAuth } from "../../../plan/user/restored-auth.ts";
 import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { incarnationOf } from "../../../types/cluster/incarnation.ts";
-import { pendingAccess, type PendingAccess } from "../../../types/cluster/pending-access.ts";
+import { incarnationOf, pendingAccess } from "../../../types/cluster/incarnation.ts";
+import type { PendingAccess } from "../../../types/cluster/pending-access.ts";
 import { joiningPeerUrl } from "../../../types/cluster/takeover-state.ts";
 import { timestamp } from "../../../types/condition.ts";
 import { ordinalOfPod, peerUrl, podName } from "../../../types/names.ts";

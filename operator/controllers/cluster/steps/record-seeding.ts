@@ -1,4 +1,3 @@
-import { must } from "../../../../server/base/assert.ts";
 import { keyOf, keyText } from "../../../kube/object-key.ts";
 import { claimAt } from "../../../plan/cluster/member-pod.ts";
 import {
@@ -40,7 +39,7 @@ export const SEEDING_RECORDS = {
   },
   ForgetSeed: (_, context) => writeStatus(context, ({ seed: _seed, ...status }) => status),
   LatchSeedStarted: (_, context) =>
-    writeStatus(context, (status) => ({ ...status, seed: { ...must(status.seed), started: true } })),
+    writeStatus(context, (status) => ({ ...status, ...(status.seed && { seed: { ...status.seed, started: true } }) })),
   LatchCluster: ({ clusterId }, context) => writeStatus(context, (status) => committedStatus(status, clusterId)),
   AbandonReplacement: (_, context) => writeStatus(context, rolledBackStatus),
   async EndReplacement({ replaced }, context) {

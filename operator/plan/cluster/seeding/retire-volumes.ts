@@ -49,10 +49,8 @@ function awaitDeletions(observation: Observation, replacement: Replacement): Dec
   return wait(progressReason(replacement), message, RETRY_MS.pod, bootstrapOperation(observation));
 }
 
-/** Deletes a snapshot whose log is a prefix of a newer one: both end in the same term, or come from the same member. */
+/** Deletes a snapshot whose data a newer one has. */
 function dropContainedSnapshot(observation: Observation, snapshots: readonly MemberSnapshot[]): Decision | undefined {
-  const contains = (newer: MemberSnapshot, older: MemberSnapshot): boolean =>
-    containsLog(newer, older) || (newer.clusterId === older.clusterId && newer.ordinal === older.ordinal);
   const contained = snapshots.findLast((older, index) =>
     snapshots.slice(0, index).some((newer) => contains(newer, older)),
   );
@@ -60,4 +58,9 @@ function dropContainedSnapshot(observation: Observation, snapshots: readonly Mem
   const message = `deleting EtcdBackup ${contained.name}, because a newer snapshot has its data`;
   const step = { kind: "DeleteBackup", name: contained.name } as const;
   return unlessBackingOff(observation, act(step, "RestoringVolume", message, bootstrapOperation(observation)));
+}
+
+/** A member's later snapshot has the committed entries of its earlier one, whatever their terms. */
+function contains(newer: MemberSnapshot, older: MemberSnapshot): boolean {
+  return containsLog(newer, older) || (newer.clusterId === older.clusterId && newer.ordinal === older.ordinal);
 }

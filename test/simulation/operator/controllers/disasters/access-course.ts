@@ -13,7 +13,7 @@ const SOURCE = { snapshot: { storeRef: { name: "s" }, key: "old" } };
 export class AccessCourse {
   #restores = 0;
 
-  static async start(spec = {}, given = undefined) {
+  static async start(spec = {}, given?) {
     const simulation = given ?? (await Simulation.start());
     await createHealthyCluster(simulation, { replicas: 1, storage: { size: "1Gi" }, ...spec });
     const moves = new UserMoves(simulation);
@@ -41,7 +41,7 @@ export class AccessCourse {
   }
 
   /** Restores the snapshot. `onRound` runs before every round. */
-  async restore(target = { clusterName: "x", inPlace: true }, onRound = undefined) {
+  async restore(target = { clusterName: "x", inPlace: true }, onRound?) {
     const name = `r${++this.#restores}`;
     this.objects.create("restores", etcdRestore({ source: SOURCE, ...target }, name));
     const isComplete = () => findCondition(this.objects.get("restores", name).status?.conditions, "Complete");

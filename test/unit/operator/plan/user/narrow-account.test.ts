@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { narrowAccount } from "../../../../../operator/plan/user/narrow-account.ts";
 

@@ -149,12 +149,13 @@ test("a kept copy moves the members up, so the old copy above it stays until the
 
 const stranded = (ordinal) => unreachable(ordinal, { terminating: true, isForFormerData: true });
 
+const stopping = (pods, promotion, replicas = 0) => {
+  const statefulSet = { replicas, templateObserved: true };
+  return plan(observed(2, { members: undefined, recorded: {}, pods, statefulSet, ...replacing({ promotion }) }));
+};
+
 describe("before the new data is served", () => {
   const PROMOTION = { ordinal: 0, compared: [] };
-  const stopping = (pods, promotion, replicas = 0) => {
-    const statefulSet = { replicas, templateObserved: true };
-    return plan(observed(2, { members: undefined, recorded: {}, pods, statefulSet, ...replacing({ promotion }) }));
-  };
 
   test("the former pods are stopped", () => {
     expect(stopping([pod(0, { isForFormerData: true }), waiting(1, "Empty")], PROMOTION, 1)).toMatchObject({

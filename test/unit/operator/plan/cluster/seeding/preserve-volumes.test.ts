@@ -122,10 +122,11 @@ describe("a recovery", () => {
   });
 });
 
+const end = (backup) => ({ kind: "EndReplacement", replaced: { backup, revision: 7 } });
+
 describe("while the new data serves", () => {
   const SEED = claim(0, { isRestored: true });
   const keep = { kind: "MarkClaim", ordinal: 1, marks: { keptCopy: "true" } };
-  const end = (backup) => ({ kind: "EndReplacement", replaced: { backup, revision: 7 } });
   const REFUSED = { refusals: [{ key: "BackUpSurvivor", retryAtMs: Infinity, message: "" }] };
 
   test.each([
