@@ -15,6 +15,9 @@ interface SweepClock {
   every(periodMs: number, run: () => void): { cancel(): void };
 }
 
+/** A client of one or more members, for code that does not import the client itself. */
+export type MemberClient = Client;
+
 /** A source of clients for one cluster's members. */
 export interface MemberClients {
   /** Returns the client that tries these endpoints in order. The caller must not close it. */

@@ -1,5 +1,5 @@
 import { changeAccount, listUsers, readAccount, readRoles } from "../../etcd/accounts.ts";
-import type { MemberClients } from "../../etcd/endpoint-clients.ts";
+import type { MemberClient } from "../../etcd/endpoint-clients.ts";
 import { isTransient, succeeded, type EtcdResult } from "../../etcd/etcd-failure.ts";
 import { ensurePassword, newPassword } from "../../etcd/password.ts";
 import { keyOf } from "../../kube/object-key.ts";
@@ -22,8 +22,6 @@ import { BY_CLUSTER_OF_USER } from "./user-indexes.ts";
 import { desiredAccount, observeUser } from "./user-observation.ts";
 import { passwordDigest, storedPassword } from "./user-secret.ts";
 
-type Client = ReturnType<MemberClients["clientFor"]>;
-
 /** How many users are corrected at once. Their requests then share the member's syncs. */
 const MAX_CONCURRENT_USERS = 16;
 /** The member hashes each password. With a CPU limit, more hashes at once would only miss their deadlines together. */
@@ -31,7 +29,7 @@ const MAX_CONCURRENT_PASSWORDS = 2;
 
 /** The member with the restored data. */
 export interface RestoredMember {
-  readonly client: Client;
+  readonly client: MemberClient;
   /** Whether it has yet to admit its clients, so that none of them sees a user disappear for a moment. */
   readonly holdsClients: boolean;
   readonly removesUsers: boolean;
@@ -121,7 +119,7 @@ async function changeUser(
   return changed.ok && password !== undefined && current.value.roles ? ensurePassword(client, user, password) : changed;
 }
 
-async function deleteAccount(client: Client, names: UserCorrection): Promise<EtcdResult<string>> {
+async function deleteAccount(client: MemberClient, names: UserCorrection): Promise<EtcdResult<string>> {
   const deleted = await changeAccount(client, names, [{ kind: "DeleteUser" }, { kind: "DeleteRole" }]);
   return deleted.ok ? succeeded(names.user) : deleted;
 }

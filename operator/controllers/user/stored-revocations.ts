@@ -22,7 +22,7 @@ export async function currentRevocations(
   if (!revocations)
     throw new StepError(`Secret ${secret.metadata.name} is invalid: delete it to continue without its revocations`);
   if (!followsPartner(cluster) || revocations.quorumLostAt === cluster.spec.recovery?.quorumLostAt) return revocations;
-  await deleteRevocations(dependencies, cluster);
+  await deleteObject(dependencies.client, secretKind, secret, "same-object");
   return undefined;
 }
 

@@ -1,6 +1,6 @@
 import { changeAccount, readAccount, type AccountNames } from "../../etcd/accounts.ts";
 import { failed, type EtcdResult } from "../../etcd/etcd-failure.ts";
-import type { MemberClients } from "../../etcd/endpoint-clients.ts";
+import type { MemberClient } from "../../etcd/endpoint-clients.ts";
 import { comparePassword, ensurePassword, type PasswordMatch } from "../../etcd/password.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { pendingAccess } from "../../types/cluster/incarnation.ts";
@@ -14,7 +14,7 @@ import { clientEndpoint, observedMembers } from "../cluster/observe/probe-member
 import { StepError } from "../cluster/steps/step-error.ts";
 import { listMembers } from "../../etcd/member-operations.ts";
 
-type Request<T> = (client: ReturnType<MemberClients["clientFor"]>) => Promise<EtcdResult<T>>;
+type Request<T> = (client: MemberClient) => Promise<EtcdResult<T>>;
 
 /** Reads an EtcdUser's account, which is its user and its role, from etcd. */
 export async function observeAccount(

@@ -67,9 +67,9 @@ async function newRequest(session: Session, cluster: EtcdCluster, flags: Flags):
   const unseen = unseenPartner(cluster);
   const lines = [
     `This rebuilds ${name} from one member${store === undefined ? "" : `, and deletes the other members' volumes after a backup to ${store}`}.`,
-    `${survivor.description}.`,
-    "Acknowledged writes can be among them.",
     ...(isInPlace ? [] : [describeChoice(flags)]),
+    `${choice.member === undefined ? "The newest data so far: " : ""}${survivor.description}.`,
+    "Acknowledged writes can be among them.",
     "Continue only if the other members cannot return.",
     ...(unseen === undefined ? standbyConsequence(session, cluster) : [unseen]),
   ];

@@ -10,7 +10,7 @@ import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
 import { podModes, desiredTls } from "../../tls/observe-tls.ts";
 import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
-import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
+import { inPlaceRestores } from "./observe-replacement.ts";
 import { wasBootstrapped, pendingAccess } from "../../../types/cluster/incarnation.ts";
 import { followsPartner } from "../../../types/cluster/partner-state.ts";
 
@@ -91,10 +91,10 @@ export function withAuth(cluster: EtcdCluster, auth: Authentication | undefined)
   return { ...cluster, status: { ...cluster.status, auth: { enabled: auth.isEnabled } } };
 }
 
-function isBeingReplaced({ informers }: Pick<ControllerDependencies, "informers">, cluster: EtcdCluster): boolean {
-  const isRequested = informers.restores
-    .byIndex(BY_CLUSTER_REF, keyOf(cluster))
-    .some(({ spec, status }) => spec.inPlace && status?.phase !== "Completed" && status?.phase !== "Failed");
+function isBeingReplaced(dependencies: Pick<ControllerDependencies, "informers">, cluster: EtcdCluster): boolean {
+  const isRequested = inPlaceRestores(dependencies, cluster).some(
+    ({ status }) => status?.phase !== "Completed" && status?.phase !== "Failed",
+  );
   return isRequested || cluster.status?.restoring !== undefined;
 }
 

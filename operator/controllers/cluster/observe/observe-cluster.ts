@@ -1,4 +1,4 @@
-import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
+import type { MemberClient } from "../../../etcd/endpoint-clients.ts";
 import type { NodeReader } from "../../../kube/node-reader.ts";
 import type {
   Cluster,
@@ -71,7 +71,7 @@ export interface Observed {
    * During a takeover of an existing etcd, returns a client for a member of that etcd, if changes should be sent there
    * instead of to this cluster's pods. For a standby, returns a client of the primary.
    */
-  readonly preferredClient?: () => ReturnType<MemberClients["clientFor"]> | undefined;
+  readonly preferredClient?: () => MemberClient | undefined;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
+import type { MemberClient } from "../../../etcd/endpoint-clients.ts";
 import { listMembers } from "../../../etcd/member-operations.ts";
 import type { Member } from "../../../plan/cluster/observation.ts";
 import { divergedPods, standbyVolume, type StandbyVolume } from "../../../plan/cluster/partner/divergence.ts";
@@ -23,7 +23,7 @@ export interface ObservedPartner {
   readonly partner: Partner;
   readonly members: readonly Member[] | undefined;
   /** For a standby, a client of the primary. The standby's own members may be missing, or about to be removed. */
-  readonly primaryClient: ReturnType<MemberClients["clientFor"]> | undefined;
+  readonly primaryClient: MemberClient | undefined;
 }
 
 /** What the operator has learned from this site's own pods. */

@@ -123,6 +123,10 @@ function creationSortKey({ metadata: { creationTimestamp = "", uid } }: EtcdRest
   return `${creationTimestamp} ${uid}`;
 }
 
-function inPlaceRestores({ informers }: ControllerDependencies, cluster: EtcdCluster): readonly EtcdRestore[] {
+/** Returns the EtcdRestores that name this cluster for a restore in place, in any phase. */
+export function inPlaceRestores(
+  { informers }: Pick<ControllerDependencies, "informers">,
+  cluster: EtcdCluster,
+): readonly EtcdRestore[] {
   return informers.restores.byIndex(BY_CLUSTER_REF, keyOf(cluster)).filter(({ spec }) => spec.inPlace);
 }

@@ -36,7 +36,7 @@ export async function admitClients(step: AdmitClients, context: StepContext): Pr
     const result = await requestAdmission(peer, incarnationOf(cluster), clusterPeers(dependencies, cluster));
     if (result.kind !== "Accepted") throw new StepError(`${name} did not admit its clients: ${result.message}`);
   }
-  await failpoint("after-admit-clients");
+  await failpoint("after-request-admission");
   await writeStatus(context, ({ pendingAccess: _pending, ...status }) => status);
 }
 

@@ -48,6 +48,7 @@ function recordSeed(
   const parent = clusterID !== undefined &&
     formerRevision !== undefined && { clusterID, revision: formerRevision, member: pod };
   return recordStatus(context, {
+    ...context.cluster.status,
     seed: { podUid, grantedAt: timestamp(context.dependencies.clock.unixMs()), started: false },
     ...(highestRevision > 0 && { highestRevision }),
     ...(seeding && parent && { seeding: { ...seeding, parent } }),
@@ -60,7 +61,7 @@ async function recordAccess(context: StepContext): Promise<PendingAccess | undef
   const recorded = pendingAccess(cluster);
   if (recorded) return recorded;
   const pending = accessToCorrect(cluster, await currentRevocations(dependencies, cluster));
-  if (pending) await recordStatus(context, { pendingAccess: pending });
+  if (pending) await recordStatus(context, { ...cluster.status, pendingAccess: pending });
   return pending;
 }
 

@@ -1,5 +1,5 @@
 import { disableAuth, enableAuth } from "../../../etcd/authentication.ts";
-import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
+import type { MemberClient } from "../../../etcd/endpoint-clients.ts";
 import type { EtcdFailureKind, EtcdResult } from "../../../etcd/etcd-failure.ts";
 import { disarmCorrupt, disarmNoSpace, startDefragmentation } from "../../../etcd/maintenance.ts";
 import {
@@ -23,8 +23,6 @@ import type { Observed } from "../observe/observe-cluster.ts";
 import { clientEndpoint } from "../observe/probe-members.ts";
 import { StepError } from "./step-error.ts";
 import type { NotYet, StepContext, StepExecutors } from "./step-executor.ts";
-
-type Client = ReturnType<MemberClients["clientFor"]>;
 
 /** The steps that call the etcd API to change the membership, the leader or authentication, or to free space. */
 export const MEMBER_STEPS = {
@@ -80,7 +78,7 @@ async function toOutcome<T>(
   throw new StepError(message);
 }
 
-function anyVoter(context: StepContext): Client {
+function anyVoter(context: StepContext): MemberClient {
   return (
     context.preferredClient?.() ??
     clusterClients(context.dependencies, context.cluster).clientFor(...voterEndpoints(context))
@@ -104,13 +102,13 @@ function voterEndpoints({ observation, objects }: Observed): readonly string[] {
   return endpoints;
 }
 
-function leader(context: StepContext): Client {
+function leader(context: StepContext): MemberClient {
   const pod = context.observation.pods.find(({ process }) => process.kind === "Running" && process.isLeader);
   if (!pod) throw new StepError("the cluster has no leader, and only the leader can replace a member");
   return clientAt(context, pod.ordinal);
 }
 
-function clientAt({ dependencies, cluster, objects }: StepContext, ordinal: number | undefined): Client {
+function clientAt({ dependencies, cluster, objects }: StepContext, ordinal: number | undefined): MemberClient {
   if (ordinal === undefined) throw new StepError("the member does not belong to a pod of this cluster");
   const address = findEndpoint(objects, ordinal);
   if (address === undefined) throw new StepError(`the pod with ordinal ${String(ordinal)} has no IP address`);

@@ -22,7 +22,7 @@ export async function promoteVolume(step: PromoteVolume, context: StepContext): 
   const { seeding } = cluster.status ?? {};
   // Only the old data says which cluster a promoted copy belongs to, and the pod stops reporting that once it is prepared.
   const parent = { clusterID: step.clusterId, member: step.pod };
-  await recordStatus(context, { ...(seeding && { seeding: { ...seeding, parent } }) });
+  await recordStatus(context, { ...context.cluster.status, ...(seeding && { seeding: { ...seeding, parent } }) });
   const request = {
     memberId: step.memberId,
     etcdClusterId: step.clusterId,

@@ -39,7 +39,10 @@ export const SEEDING_RECORDS = {
   },
   ForgetSeed: (_, context) => writeStatus(context, ({ seed: _seed, ...status }) => status),
   LatchSeedStarted: (_, context) =>
-    writeStatus(context, (status) => ({ ...status, ...(status.seed && { seed: { ...status.seed, started: true } }) })),
+    writeStatus(context, ({ seed, ...status }) => {
+      if (!seed) throw new StepError("the status names no seed");
+      return { ...status, seed: { ...seed, started: true } };
+    }),
   LatchCluster: ({ clusterId }, context) => writeStatus(context, (status) => committedStatus(status, clusterId)),
   AbandonReplacement: (_, context) => writeStatus(context, rolledBackStatus),
   async EndReplacement({ replaced }, context) {

@@ -36,6 +36,7 @@ export async function beginTakeOver({ clusterId, members, tls }: BeginTakeOver, 
   if (!isOwnerless(name, anchor))
     throw new StepError(`a ConfigMap ${key.name} exists that does not belong to this cluster: delete it`);
   await recordStatus(context, {
+    ...context.cluster.status,
     clusterID: clusterId,
     takeOver: { phase: "Joining", anchorUID: anchor.metadata.uid, members, ...(tls && { tls }) },
   });

@@ -1,6 +1,6 @@
 import { presentedName } from "../../../certificates/presented-chain.ts";
 import { isAuthEnabled } from "../../../etcd/authentication.ts";
-import type { MemberClients } from "../../../etcd/endpoint-clients.ts";
+import type { MemberClient } from "../../../etcd/endpoint-clients.ts";
 import { toEtcdResult } from "../../../etcd/etcd-failure.ts";
 import { isLoginRefusal } from "../../../etcd/external-etcd.ts";
 import { memberHealth } from "../../../etcd/member-health.ts";
@@ -126,7 +126,7 @@ async function observeBorrowedName(
 export function sourceClient(
   { members = [], clientAt }: ObservedTakeOver,
   pods: readonly Pod[],
-): ReturnType<MemberClients["clientFor"]> | undefined {
+): MemberClient | undefined {
   const healthy = members.flatMap(({ source }) => (source?.kind === "Running" && source.healthy ? [source] : []));
   const hasHealthyOwnVoter = pods.some(
     ({ process }) => process.kind === "Running" && process.healthy && !process.isLearner,

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto";
 import { verifyPresented } from "../../../certificates/presented-chain.ts";
 import { secretCertificate, secretText, validatePrivateKey } from "../../../certificates/secret-data.ts";
-import type { MemberClients, MemberTls } from "../../../etcd/endpoint-clients.ts";
+import type { MemberClient, MemberTls } from "../../../etcd/endpoint-clients.ts";
 import { namespaceUrl } from "../../../etcd/namespace-url.ts";
 import { probeTls } from "../../../etcd/probe-tls.ts";
 import type { TakeOverSpec } from "../../../types/cluster-spec/takeover-schema.ts";
@@ -24,7 +24,7 @@ export interface SourceCertificates {
 /** The way in which the operator calls the client ports of the source, which is the etcd that a cluster takes over. */
 export interface SourceAccess {
   /** Returns the client for a URL as the source advertises it. `namespaceUrl` must accept the URL. */
-  readonly clientAt: (url: string) => ReturnType<MemberClients["clientFor"]>;
+  readonly clientAt: (url: string) => MemberClient;
   /** Explains a failed call to a URL, if a member listens there and one side rejects the other's certificate. */
   readonly tlsProblem: (url: string) => Promise<string | undefined>;
   readonly certificates: SourceCertificates;

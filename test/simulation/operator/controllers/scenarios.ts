@@ -181,6 +181,16 @@ export const SCENARIOS: readonly Scenario[] = [
       await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
     },
   },
+  {
+    name: "a former member has left a CORRUPT alarm",
+    prepare: createHealthyCluster,
+    run: async (simulation) => {
+      const { space } = simulation.members;
+      space.alarms.push({ memberID: 0xdeadn, alarm: AlarmType.CORRUPT });
+      await simulation.runUntil("the alarm is disarmed", () => space.alarms.length === 0);
+      await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
+    },
+  },
   { name: "a flag changes", prepare: createHealthyCluster, run: patchAndWait({ server: { snapshotCount: 20_000 } }) },
   {
     name: "a cluster hibernates and resumes",
