@@ -41,7 +41,6 @@ export class AutoCompactor {
   readonly #timer: Timer;
   /** The revisions at earlier sampling times, oldest first. */
   readonly #samples: Revision[] = [];
-  #lastCompactedRevision: Revision = 0;
   #lastCompactionMs: number;
 
   constructor(options: AutoCompactorOptions) {
@@ -76,12 +75,13 @@ export class AutoCompactor {
   }
 
   #compact(revision: Revision): void {
-    const { propose, logger, leadership } = this.#options;
+    const { propose, logger, leadership, replica } = this.#options;
     // A follower only records samples, because it may be the leader when the next compaction is due.
-    if (!leadership.isConfirmedLeader || revision <= 1 || revision === this.#lastCompactedRevision) return;
+    if (!leadership.isConfirmedLeader) return;
+    // A client such as kube-apiserver may have compacted further.
+    if (revision <= Math.max(1, replica.machine.mvcc.compactRevision)) return;
     propose({ compaction: { revision: BigInt(revision) } }, undefined, leadership.context).then(
       () => {
-        this.#lastCompactedRevision = revision;
         logger.info("completed auto compaction", { revision });
       },
       (error: unknown) => {

@@ -12,11 +12,12 @@ function setUp(policy: AutoCompaction, isLeader = true) {
   const clock = new ManualClock();
   const leadership = new TestLeadership();
   leadership.update(1n, isLeader, 0);
-  const mvcc = { currentRevision: 1 };
+  const mvcc = { currentRevision: 1, compactRevision: 0 };
   const compacted: number[] = [];
   const logger = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const propose = vi.fn((command: Command): Promise<unknown> => {
     compacted.push(Number(command.compaction?.revision));
+    mvcc.compactRevision = compacted.at(-1);
     return Promise.resolve();
   });
   const replica = { machine: { mvcc } } as unknown as Replica;
@@ -24,7 +25,7 @@ function setUp(policy: AutoCompaction, isLeader = true) {
   return { clock, mvcc, compacted, compactor, leadership, propose, logger };
 }
 
-test("in revision mode, the leader checks every five minutes and retains the configured number of revisions", async () => {
+test("in revision mode, the leader checks every five minutes and retains the configured number of revisions", () => {
   const { clock, mvcc, compacted } = setUp({ mode: "revision", retention: 1000 });
   mvcc.currentRevision = 900;
   clock.advance(5 * MINUTE_MS);
@@ -32,8 +33,6 @@ test("in revision mode, the leader checks every five minutes and retains the con
   mvcc.currentRevision = 2500;
   clock.advance(5 * MINUTE_MS);
   expect(compacted).toEqual([1500]);
-  // The compaction counts as done only when its proposal resolves.
-  await Promise.resolve();
   clock.advance(20 * MINUTE_MS);
   expect(compacted).toEqual([1500]);
 });
@@ -56,6 +55,16 @@ test("with a long period, the leader compacts every hour to the revision from on
   }
   expect(compacted.length).toBe(3);
   expect(Math.max(...compacted)).toBeLessThanOrEqual(310 - 180 + 1);
+});
+
+test("beside a client that compacts every five minutes, as kube-apiserver does, the leader proposes nothing", () => {
+  const { clock, mvcc, compacted } = setUp({ mode: "periodic", retentionMs: 60 * MINUTE_MS });
+  for (let minute = 1; minute <= 200; minute++) {
+    mvcc.currentRevision = 100 * minute;
+    if (minute % 5 === 0) mvcc.compactRevision = 100 * (minute - 5);
+    clock.advance(MINUTE_MS);
+  }
+  expect(compacted).toEqual([]);
 });
 
 test("a follower does not compact, but samples revisions for when it becomes leader", () => {
