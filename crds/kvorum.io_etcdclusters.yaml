@@ -156,10 +156,10 @@ spec:
                   properties:
                     compatibility:
                       type: string
-                      description: The etcd version that the members are compatible with. If unset, a new cluster uses 3.7 and an existing cluster keeps its version.
                       enum:
                         - v3.6
                         - v3.7
+                      description: The etcd version that the members are compatible with. If unset, a new cluster uses 3.7 and an existing cluster keeps its version.
                     quotaBackendBytes:
                       x-kubernetes-int-or-string: true
                       maxLength: 32
@@ -169,7 +169,7 @@ spec:
                       description: The database size at which the cluster rejects writes. It must be at most half of storage.size, because a member that installs a snapshot briefly holds two copies of the data. Defaults to half of storage.size, up to 8Gi.
                     autoCompaction:
                       type: object
-                      description: Automatic compaction of the key history. If unset, all history is kept until a client compacts it, as kube-apiserver does.
+                      description: Automatic compaction of the key history. If unset, a new cluster keeps an hour. status.settings shows the result.
                       required:
                         - retention
                       properties:
@@ -182,11 +182,11 @@ spec:
                           default: Periodic
                         retention:
                           type: string
-                          description: "How much history to keep: a duration such as 1h in mode Periodic, or a number of revisions in mode Revision."
+                          description: "How much history to keep: a duration such as 1h in mode Periodic, or a number of revisions in mode Revision. 0s keeps all history until a client compacts it."
                           maxLength: 32
                       x-kubernetes-validations:
                         - rule: self.mode != 'Periodic' || self.retention.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
-                          message: autoCompaction.retention must be a duration such as 30m or 1h with mode Periodic
+                          message: autoCompaction.retention must be a duration such as 30m or 1h with mode Periodic, or 0s for no compaction
                           fieldPath: .retention
                         - rule: self.mode != 'Revision' || self.retention.matches('^[1-9][0-9]{0,14}$')
                           message: autoCompaction.retention must be a number of revisions such as 10000 with mode Revision
@@ -270,7 +270,7 @@ spec:
                       enum:
                         - Automatic
                         - Disabled
-                      description: Automatic defragments one member at a time when that frees enough space, and then disarms a NOSPACE alarm unless memory caused it. If unset, a new cluster uses Automatic, an adopted cluster uses Disabled, and an existing cluster keeps its setting.
+                      description: Automatic defragments one member at a time when that frees enough space, and then disarms a NOSPACE alarm unless memory caused it. If unset, a new cluster uses Automatic, and an existing or adopted cluster keeps its setting.
                 autoReplace:
                   type: object
                   description: When the operator deletes a member's PVC and replaces the member on its own. It replaces one member at a time, and only while the others have a quorum.
@@ -287,7 +287,7 @@ spec:
                       description: Replace a member whose volume is tied to a Node that has not existed for this long, such as 10m. An unreachable or cordoned node does not count, nor does a volume that is tied only to a zone. The operator must be allowed to read Nodes and PersistentVolumes. If unset, the operator waits for you.
                 resources:
                   type: object
-                  description: Resource requests and limits of each member's container.
+                  description: "Resource requests and limits of each member's container. A new cluster requests cpu: 100m and memory: 256Mi, unless this field or a LimitRange has a value for that resource."
                   properties:
                     requests:
                       type: object
@@ -2373,6 +2373,98 @@ spec:
                   type: string
                   maxLength: 4096
                   description: The volume size that spec.storage.autoGrow has reached. It remains when autoGrow is removed, so that new members get volumes of this size.
+                risks:
+                  type: array
+                  description: The ways in which this cluster's setup is unfit for production, the worst first. None blocks anything.
+                  maxItems: 32
+                  x-kubernetes-list-type: atomic
+                  items:
+                    type: object
+                    required:
+                      - reason
+                      - message
+                    properties:
+                      reason:
+                        type: string
+                        maxLength: 4096
+                        description: A name for the risk, such as NoBackups.
+                      message:
+                        type: string
+                        maxLength: 4096
+                        description: The risk, and what to set.
+                settings:
+                  type: object
+                  description: "The settings that the operator applies: those of the spec, and the cluster's defaults for the others."
+                  required:
+                    - compatibility
+                    - tlsMode
+                    - networkPolicy
+                    - defragment
+                    - protectSurvivors
+                  properties:
+                    compatibility:
+                      type: string
+                      enum:
+                        - v3.6
+                        - v3.7
+                      description: The result for spec.server.compatibility.
+                    autoCompaction:
+                      type: object
+                      description: The result for spec.server.autoCompaction. Absent if neither the spec nor a default sets it.
+                      required:
+                        - mode
+                        - retention
+                      properties:
+                        mode:
+                          type: string
+                          description: Whether retention is a duration (Periodic) or a number of revisions (Revision).
+                          enum:
+                            - Periodic
+                            - Revision
+                        retention:
+                          type: string
+                          maxLength: 4096
+                          description: How much history is kept.
+                    requests:
+                      type: object
+                      description: The result for spec.resources.requests.
+                      maxProperties: 18
+                      additionalProperties:
+                        type: string
+                        maxLength: 32
+                    tlsMode:
+                      type: string
+                      enum:
+                        - Disabled
+                        - Optional
+                        - Required
+                      description: The result for spec.tls.mode.
+                    networkPolicy:
+                      type: boolean
+                      description: Whether the members get a NetworkPolicy.
+                    defragment:
+                      type: string
+                      enum:
+                        - Automatic
+                        - Disabled
+                      description: The result for spec.maintenance.defragment.
+                    protectSurvivors:
+                      type: boolean
+                      description: The result for spec.disruption.protectSurvivors.
+                defaults:
+                  type: object
+                  description: The defaults that the operator chose before the cluster had data. No upgrade changes them.
+                  required:
+                    - retention
+                    - requests
+                  properties:
+                    retention:
+                      type: string
+                      maxLength: 4096
+                      description: "The retention of the compaction: a duration, or a number of revisions. 0s is no compaction."
+                    requests:
+                      type: boolean
+                      description: Whether the members get default resource requests.
                 maintenance:
                   type: object
                   description: The maintenance settings in effect.

@@ -7,6 +7,7 @@ import {
   configMapKind,
   disruptionBudgetKind,
   jobKind,
+  limitRangeKind,
   networkPolicyKind,
   podKind,
   secretKind,
@@ -33,6 +34,9 @@ import { USER_INDEXES } from "./user/user-indexes.ts";
 /** The index of the objects that belong to a cluster, keyed by the cluster's `namespace/name`. */
 export const BY_CLUSTER = "cluster";
 
+/** The index of the LimitRanges. */
+export const BY_NAMESPACE = "namespace";
+
 export interface InformerSettings {
   readonly client: KubeClient;
   /** The namespaces to watch. Undefined means all. */
@@ -47,7 +51,7 @@ type Indexes<T> = Readonly<Record<string, IndexFunction<T>>>;
 
 /**
  * The informers (caches that a watch keeps current) for every kind that the controllers read. For built-in Kubernetes
- * kinds, they hold only the objects that carry one of the operator's labels.
+ * kinds other than LimitRange, they hold only the objects that carry one of the operator's labels.
  */
 export class Informers {
   readonly clusters;
@@ -70,6 +74,7 @@ export class Informers {
   /** Secrets with user-provided certificates, labeled in the same way. */
   readonly providedCertificates;
   readonly jobs;
+  readonly limitRanges;
   readonly #all: readonly Pick<Informer<KubeObject>, "start" | "stop" | "onDelete" | "synced" | "hasSynced">[];
 
   constructor(settings: InformerSettings) {
@@ -97,6 +102,7 @@ export class Informers {
     this.providedCAs = watchProvided(LABELS.authorityOf);
     this.providedCertificates = watchProvided(LABELS.certificateOf);
     this.jobs = watchManaged(jobKind, JOB_INDEXES);
+    this.limitRanges = watchAll(limitRangeKind, { [BY_NAMESPACE]: ({ metadata }) => [metadata.namespace ?? ""] });
     this.#all = [
       this.clusters,
       this.backups,
@@ -116,6 +122,7 @@ export class Informers {
       this.providedCAs,
       this.providedCertificates,
       this.jobs,
+      this.limitRanges,
     ];
   }
 

@@ -4,6 +4,7 @@ import type {
   EventsV1Event,
   V1Job,
   V1Lease,
+  V1LimitRange,
   V1NetworkPolicy,
   V1Node,
   V1PersistentVolume,
@@ -49,6 +50,7 @@ export const networkPolicyKind: ResourceKind<Stored<V1NetworkPolicy>> = namespac
   "NetworkPolicy",
   "networkpolicies",
 );
+export const limitRangeKind: ResourceKind<Stored<V1LimitRange>> = namespacedKind("v1", "LimitRange", "limitranges");
 export const leaseKind: ResourceKind<Stored<V1Lease>> = namespacedKind("coordination.k8s.io/v1", "Lease", "leases");
 export const eventKind: ResourceKind<Stored<EventsV1Event>> = namespacedKind("events.k8s.io/v1", "Event", "events");
 /** The Event kind of the core API. The built-in `view` role may list events only through this API. */

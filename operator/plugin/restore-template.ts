@@ -4,6 +4,7 @@ import type { EtcdClusterSpec } from "../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { quantityValue } from "../types/schema/quantity.ts";
 import { databaseBytes } from "../types/backup/snapshot-sizes.ts";
+import { effectiveSettings } from "../types/cluster/effective-settings.ts";
 
 const GIBIBYTE = 2 ** 30;
 /**
@@ -31,8 +32,7 @@ export function restoreTemplate(
   if (!original) return storageFor(size ?? volumeSizeFor(backup));
   const { spec, status } = original;
   const { version, image, server, maintenance, resources, scheduling, podMetadata, disruption, access, auth } = spec;
-  const mode = spec.tls?.mode ?? status?.tls?.mode;
-  const compatibility = server.compatibility ?? (status?.etcdVersion?.startsWith("3.6.") === true ? "v3.6" : undefined);
+  const { compatibility, autoCompaction, tlsMode: mode } = effectiveSettings(original).settings;
   const volumeSize = size ?? desiredVolumeSize(original);
   const hasUsedAutoGrow = status?.autoGrowSize !== undefined && server.quotaBackendBytes === undefined;
   return {
@@ -41,7 +41,7 @@ export function restoreTemplate(
     image,
     // Without autoGrow, the default quota would be capped at 8Gi.
     storage: { ...(hasUsedAutoGrow && { autoGrow: { limit: volumeSize } }), ...spec.storage, size: volumeSize },
-    server: { ...server, compatibility },
+    server: { ...server, compatibility, autoCompaction },
     maintenance,
     autoReplace: spec.autoReplace,
     resources,
@@ -53,7 +53,7 @@ export function restoreTemplate(
     env: spec.env,
     disruption,
     access,
-    tls: mode && { mode },
+    tls: { mode },
     auth,
     limits: spec.limits,
     audit: spec.audit,

@@ -23,16 +23,13 @@ import { podDisruptionBudget } from "./workload/pod-disruption-budget.ts";
 import { serviceAccount } from "./workload/service-account.ts";
 import { type StatefulSetState, statefulSet } from "./workload/stateful-set.ts";
 import { ownedMetadata } from "./owned-metadata.ts";
+import type { Settings } from "../types/cluster/settings-schema.ts";
 
 /** The state, other than the spec, that a cluster's desired objects depend on. */
 export interface ClusterState {
   /** Undefined if the planner has yet to create the StatefulSet, or if a prerequisite of the StatefulSet is missing. */
   readonly statefulSet: StatefulSetState | undefined;
-  /**
-   * Whether the members get a NetworkPolicy even if the spec lists no clients. `spec.access.networkPolicy: None`
-   * overrides this flag.
-   */
-  readonly isRestricted: boolean;
+  readonly settings: Settings;
   /** Undefined if TLS is neither requested nor in use. */
   readonly tls: TlsState | undefined;
   /** The names of existing member Secrets that are not needed any more. */
@@ -110,10 +107,10 @@ export type DesiredObject =
 function desiredNetworkPolicy(
   cluster: EtcdCluster,
   { podNamespace }: Platform,
-  { isRestricted }: ClusterState,
+  { settings }: ClusterState,
 ): readonly DesiredObject[] {
   if (podNamespace === undefined) return [];
-  const object = networkPolicy(cluster, { isRestricted, operatorNamespace: podNamespace });
+  const object = settings.networkPolicy ? networkPolicy(cluster, podNamespace) : undefined;
   return [{ kind: "NetworkPolicy", name: memberObjectName(cluster.metadata.name), object }];
 }
 
@@ -172,7 +169,7 @@ export function buildClusterObjects(
 ): readonly DesiredObject[] {
   const services = [headlessService(cluster), clientService(cluster, state.selectsIncarnation, state.selectsServing)];
   const connection = connectionConfig(cluster, state.connection);
-  const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable);
+  const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable, state.settings.protectSurvivors);
   const desiredStatefulSet = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);
   return [
     ...desiredServiceAccount(cluster, state),

@@ -125,6 +125,12 @@ export const ANNOTATIONS = {
   compatibility: "kvorum.io/compatibility",
   /** On a claim: whether the members get a NetworkPolicy when the spec does not configure one. */
   restricted: "kvorum.io/restricted",
+  /** On a claim: the retention of the cluster's compaction. */
+  retention: "kvorum.io/compaction-retention",
+  /** On a claim: whether the members get default resource requests. */
+  defaultRequests: "kvorum.io/default-requests",
+  /** On a claim: the cluster's `status.maintenance.defragment`. */
+  defragment: "kvorum.io/defragment",
   /** On a claim: whether its member belongs to a standby, and is not about to get a vote. */
   standby: "kvorum.io/standby",
   /** On a claim, with the value "true": it may hold the last copy of a write, so it stays until a person deletes it. */

@@ -77,7 +77,7 @@ annotations:
   resources: [etcdclusters, etcdbackups, etcdbackupschedules, etcdbackupstores, etcdrestores, etcdusers]
   verbs: [list, watch]
 - apiGroups: [""]
-  resources: [pods, persistentvolumeclaims]
+  resources: [pods, persistentvolumeclaims, limitranges]
   verbs: [list, watch]
 # Create missing objects. get lets the operator check the owner of an existing object with the same name.
 # An adoption sets owner references, for which the admission plugin OwnerReferencesPermissionEnforcement requires delete.

@@ -11,29 +11,37 @@ import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
 import { certificateData } from "../tls/certificate-secret.ts";
 import type { ClusterObjects, StoredClaim } from "./cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { NO_COMPACTION } from "../../types/cluster-spec/server-schema.ts";
+import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
+import type { EffectiveSettings } from "../../types/cluster/effective-settings.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;
 type Claims = Pick<ClusterObjects, "claims">;
 
 /**
- * Computes the record that each of the cluster's claims (PVCs) should carry as annotations. It includes the TLS mode,
- * the etcd release, a digest of the CA and the completed restores. A later EtcdCluster reads the record when it adopts
+ * Computes the record that each of the cluster's claims (PVCs) should carry as annotations. It includes the settings,
+ * a digest of the CA and the completed restores. A later EtcdCluster reads the record when it adopts
  * the claims. A cluster records nothing until it has data.
  */
 export function desiredClaimRecords(
   dependencies: Caches,
   cluster: EtcdCluster,
-  objects: Pick<ClusterObjects, "claims" | "statefulSet">,
-  settings: Pick<ClaimRecord, "tlsMode" | "isRestricted">,
+  objects: Pick<ClusterObjects, "claims" | "statefulSet"> & EffectiveSettings,
+  tlsMode: TlsMode,
 ): readonly DesiredObject[] {
   if (cluster.status?.clusterID === undefined) return [];
   const claims = claimsOwnedBy(objects, [cluster.metadata.uid]);
   const restores = [...readRecord(claims).restores, ...finishedRestores(dependencies, cluster)];
   const template = objects.statefulSet?.spec?.template;
-  const release = template && podEtcdRelease(template);
+  const { settings, defaults } = objects;
   const record: ClaimRecord = {
-    ...settings,
-    release,
+    settings: {
+      ...defaults,
+      compatibility: template && podEtcdRelease(template),
+      retention: settings.autoCompaction?.retention ?? NO_COMPACTION,
+      tlsMode,
+      defragment: settings.defragment,
+    },
     caDigest: caDigest(dependencies, cluster),
     autoGrowSize: cluster.status.autoGrowSize,
     isStandby: staysStandby(cluster),
@@ -67,7 +75,7 @@ export function adoptionNotice(dependencies: Caches, cluster: EtcdCluster, objec
   if (unadopted.length === 0 || status?.clusterID !== undefined) return status?.tls?.notice;
   const record = readRecord(unadopted);
   const secret = `Secret ${certificateSecretName(metadata.name, "Connection")}`;
-  if (record.tlsMode === undefined) {
+  if (record.settings.tlsMode === undefined) {
     const modeWarning =
       "the PVCs do not record a TLS mode, so members also accept clients without TLS: set spec.tls.mode";
     const isModeUnspecified = spec.tls?.mode === undefined && spec.auth?.enabled !== true;
@@ -75,7 +83,7 @@ export function adoptionNotice(dependencies: Caches, cluster: EtcdCluster, objec
   }
   const digest = caDigest(dependencies, cluster);
   const isCAReplaced = digest !== undefined && (record.caDigest ?? digest) !== digest;
-  return isCAReplaced && record.tlsMode !== "Disabled"
+  return isCAReplaced && record.settings.tlsMode !== "Disabled"
     ? `the CA of the deleted cluster is gone: clients need the new ${secret}, or the new Secret of their EtcdUser`
     : undefined;
 }

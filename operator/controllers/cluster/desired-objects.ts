@@ -36,8 +36,6 @@ export interface DesiredInputs extends Pick<ClusterState, "policyConfig"> {
   /** Undefined if the member list is unknown. */
   readonly members: readonly Member[] | undefined;
   readonly minAvailable: number | undefined;
-  /** Whether the members get a NetworkPolicy if the spec leaves that unset. */
-  readonly isRestricted: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
   readonly externalAddresses: readonly ExternalAddress[];
   /** The TLS mode with which clients can reach every member. */
@@ -55,7 +53,7 @@ export function desiredObjects(
   objects: ObjectsWithSecrets,
   inputs: DesiredInputs,
 ): readonly DesiredObject[] {
-  const { templateChange, minAvailable, isRestricted, externalAddresses, tlsMode, policyConfig } = inputs;
+  const { templateChange, minAvailable, externalAddresses, tlsMode, policyConfig } = inputs;
   const { statefulSet, claims, pods, secrets } = objects;
   const names = objectNames(dependencies, cluster, statefulSet);
   const disruptionBudget = dependencies.informers.disruptionBudgets.get(
@@ -79,7 +77,7 @@ export function desiredObjects(
         pod.metadata.labels?.[LABELS.life] !== undefined || !belongsToIncarnation(pod, incarnationOf(cluster)),
     ),
     selectsServing: canSelectByServingLabel(objects),
-    isRestricted,
+    settings: objects.settings,
     policyConfig,
     unusedSecrets: isAwaitingChecks ? secretsOfWrongCA(dependencies, cluster) : secrets.unused,
     connection: {
@@ -102,7 +100,7 @@ export function desiredObjects(
     ...desiredInheritedUpdates(dependencies, cluster, objects),
     ...desiredServingLabels(cluster, objects, inputs.pods, dependencies.clock.unixMs()),
     ...baseObjects,
-    ...desiredClaimRecords(dependencies, cluster, objects, { tlsMode, isRestricted }),
+    ...desiredClaimRecords(dependencies, cluster, objects, tlsMode),
   ];
 }
 

@@ -29,6 +29,9 @@ import { ProgressTracker } from "./progress-tracker.ts";
 import { UnresponsiveTracker } from "./unresponsive-tracker.ts";
 import { StepError } from "./steps/step-error.ts";
 import { StepTracker } from "./step-tracker.ts";
+import { observeSetup } from "./observe/observe-setup.ts";
+import { clusterRisks } from "../../plan/cluster/status/cluster-risks.ts";
+import { settingsStatus } from "../../types/cluster/effective-settings.ts";
 
 /** The delay before the reconcile that follows a step. A step's changes outside Kubernetes cause no watch event. */
 const AFTER_STEP_MS = 50;
@@ -109,12 +112,15 @@ export class EtcdClusterController {
    * Writes the status, then emits events and updates metrics. The status records the decision before its step is
    * executed. A conflict means that the decision is stale, and the error ends this reconcile.
    */
-  async #recordDecision(cluster: EtcdCluster, { observation }: Observed, decision: Decision): Promise<EtcdCluster> {
+  async #recordDecision(cluster: EtcdCluster, observed: Observed, decision: Decision): Promise<EtcdCluster> {
     const { informers, clusterMetrics } = this.#dependencies;
-    const status = clusterStatus(observation, decision, cluster, {
-      shouldRefreshStats: this.#shouldRefreshStats(cluster),
-      backups: this.#backupReadiness(cluster),
-    });
+    const { observation, objects } = observed;
+    const options = { shouldRefreshStats: this.#shouldRefreshStats(cluster), backups: this.#backupReadiness(cluster) };
+    const status = {
+      ...clusterStatus(observation, decision, cluster, options),
+      ...settingsStatus(objects),
+      risks: clusterRisks(observeSetup(this.#dependencies, cluster, observed)),
+    };
     const written = await writeStatus(this.#dependencies, clusterKind, cluster, status, informers.clusters).catch(
       (error: unknown) => {
         // No step runs without the status write. If that write is refused, only an event can report it.

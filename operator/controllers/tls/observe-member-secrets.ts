@@ -18,6 +18,8 @@ import { certificateSecretName, memberSecretName, ordinalOfPod } from "../../typ
 import { certificateData, certificateSecret, ownSecret, storedMemberSecrets } from "./certificate-secret.ts";
 import { clusterObjects, memberOrdinals, type ClusterObjects } from "../cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { observeSettings } from "../cluster/observe/observe-settings.ts";
+import type { EffectiveSettings } from "../../types/cluster/effective-settings.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 
@@ -36,15 +38,19 @@ export interface ObservedMemberSecrets {
   readonly firstOrdinalWithoutCertificate: number | undefined;
 }
 
-/** A cluster's StatefulSet, pods and claims, with the state of its member Secrets. */
-export interface ObjectsWithSecrets extends ClusterObjects {
+/** A cluster's StatefulSet, pods and claims, with its settings and the state of its member Secrets. */
+export interface ObjectsWithSecrets extends ClusterObjects, EffectiveSettings {
   readonly secrets: ObservedMemberSecrets;
 }
 
 /** Reads a cluster's objects and its member Secrets from the caches together, so that they are consistent. */
 export function objectsWithSecrets(dependencies: Caches, cluster: EtcdCluster): ObjectsWithSecrets {
   const objects = clusterObjects(dependencies.informers, cluster);
-  return { ...objects, secrets: observeMemberSecrets(dependencies, cluster, objects) };
+  return {
+    ...objects,
+    ...observeSettings(dependencies, cluster, objects),
+    secrets: observeMemberSecrets(dependencies, cluster, objects),
+  };
 }
 
 /** Determines which Secrets the members have, and which they need. */

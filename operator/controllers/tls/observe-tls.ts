@@ -1,26 +1,20 @@
 import { evaluateCertificate } from "../../certificates/evaluate-certificate.ts";
 import type { ObservedTls } from "../../plan/cluster/observation.ts";
-import { commonTlsMode, nextTlsMode, podTlsMode, desiredTlsMode } from "../../resources/tls/tls-mode.ts";
+import { commonTlsMode, nextTlsMode, podTlsMode } from "../../resources/tls/tls-mode.ts";
 import { clusterCertificates } from "../../resources/tls/cluster-certificates.ts";
 import { belongsToCluster } from "../../resources/pod/pod-template.ts";
 import { hasCertificateFor } from "../../types/cluster/provided-secret.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { certificateData, ownSecret } from "./certificate-secret.ts";
-import { adoptedRecord, adoptionNotice } from "../cluster/claim-records.ts";
-import type { ClusterObjects } from "../cluster/cluster-objects.ts";
+import { adoptionNotice } from "../cluster/claim-records.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { hasProvidedCa } from "./provided-ca.ts";
 import { observeCa } from "./observe-ca.ts";
 import type { ObjectsWithSecrets } from "./observe-member-secrets.ts";
 
 /** The objects that determine the TLS mode. A pod's command line shows the mode in which it runs. */
-type TlsObjects = Pick<ClusterObjects, "statefulSet" | "pods" | "claims">;
-
-/** Returns the TLS mode that the members should eventually run in. */
-export function desiredTls(cluster: EtcdCluster, objects: Pick<TlsObjects, "statefulSet" | "claims">): TlsMode {
-  return desiredTlsMode(cluster, templateTls(objects), adoptedRecord(cluster, objects).tlsMode);
-}
+type TlsObjects = Pick<ObjectsWithSecrets, "statefulSet" | "pods" | "settings">;
 
 function templateTls({ statefulSet }: Pick<TlsObjects, "statefulSet">): TlsMode | undefined {
   return statefulSet && podTlsMode(statefulSet.spec?.template);
@@ -42,7 +36,7 @@ export function nextTls(
 ): TlsMode {
   const template = templateTls(objects);
   const modes = podModes(cluster, objects);
-  const mode = desiredTls(cluster, objects);
+  const mode = objects.settings.tlsMode;
   // Keep TLS until authentication is known to be disabled. The operator authenticates with its client certificate, so
   // without TLS it could not even disable authentication.
   const acceptsCertificates = (modes.length > 0 ? modes : [template ?? "Disabled"]).some(
@@ -64,7 +58,7 @@ export function nextTls(
  * Checks whether the cluster needs certificates, because TLS is desired or because the template or a pod still uses it.
  */
 export function usesTls(cluster: EtcdCluster, objects: TlsObjects): boolean {
-  const modes = [desiredTls(cluster, objects), templateTls(objects), ...podModes(cluster, objects)];
+  const modes = [objects.settings.tlsMode, templateTls(objects), ...podModes(cluster, objects)];
   return modes.some((mode) => mode !== undefined && mode !== "Disabled");
 }
 

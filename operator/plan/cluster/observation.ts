@@ -76,8 +76,6 @@ export interface Cluster {
   readonly paused: boolean;
   /** Whether the EtcdCluster has the operator's finalizer. No object is created for it until it does. */
   readonly hasFinalizer: boolean;
-  /** Whether the members get a NetworkPolicy if the spec leaves that setting unset. */
-  readonly isRestricted?: boolean;
   /** The addresses at which clients outside Kubernetes reach the members. */
   readonly outside?: readonly { readonly host: string; readonly port: number }[];
   /** Set while a member runs the spec's image, unless that is the operator's. */

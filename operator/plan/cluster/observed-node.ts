@@ -12,6 +12,8 @@ export interface ObservedNode {
   /** Whether it is marked as unschedulable, as it is during a drain. */
   readonly isCordoned?: boolean;
   readonly zone?: string;
+  /** Whether Karpenter manages it, and may delete it to save costs. */
+  readonly hasKarpenter?: boolean;
 }
 
 /** Whether the Kubernetes cluster has only one node or zone. Known only if all pods share one, and Nodes can be read. */

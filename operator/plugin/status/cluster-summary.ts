@@ -69,6 +69,7 @@ export interface ClusterSummary {
   readonly policy: Pick<Condition, "status" | "reason" | "message"> | undefined;
   readonly members: readonly MemberSummary[];
   readonly problems: readonly Problem[];
+  readonly risks: NonNullable<EtcdClusterStatus["risks"]>;
   /** The reasons why some values come from the cluster's status instead of from the members. */
   readonly warnings: readonly string[];
 }
@@ -118,6 +119,7 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
       ...memoryKills(inputs.pods ?? [], inputs.nowMs),
       ...(inputs.setupProblems ?? []),
     ],
+    risks: status.risks ?? [],
     warnings: inputs.scrapes.failures,
   };
 }

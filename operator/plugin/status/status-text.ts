@@ -18,11 +18,13 @@ export function statusText(summary: ClusterSummary, nowMs: number, colorize: Col
     return `${colorize("yellow", reason)}: ${message}\n${remedy === undefined ? "" : `  ${remedy}\n`}`;
   });
   const warnings = summary.warnings.map((warning) => `Some figures may be a minute old: ${warning}\n`);
+  const risks = summary.risks.map(({ reason, message }) => `${reason}: ${message}\n`);
   const isUnconfirmed = summary.members.some(({ current }) => current === undefined);
   return [
     formatTable(overview(summary, nowMs, colorize)),
     members.length > 0 ? formatTable([heading, ...members]) : "",
     problems.length > 0 ? `${colorize("bold", "Needs attention")}\n${problems.join("")}` : "Nothing needs attention.\n",
+    risks.length > 0 ? `${colorize("bold", "Before production")}\n${risks.join("")}` : "",
     isUnconfirmed
       ? "The health is as the operator last recorded it, because you may not list pods.\n"
       : (warnings[0] ?? ""),

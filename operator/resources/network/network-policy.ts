@@ -39,19 +39,8 @@ function rulesFor(from: readonly AccessPeer[], ports: readonly PolicyPort[]): Ne
   return from.length > 0 ? [{ from, ports }] : [];
 }
 
-/** The state, other than the spec, that the NetworkPolicy depends on. */
-export interface PolicyState {
-  /**
-   * Whether the cluster gets a policy even if the spec lists no clients. `spec.access.networkPolicy: None` overrides
-   * this flag.
-   */
-  readonly isRestricted: boolean;
-  /** The namespace of the operator's pod. */
-  readonly operatorNamespace: string;
-}
-
 /**
- * Builds the members' NetworkPolicy, or returns undefined if the cluster should have none. The policy allows:
+ * Builds the members' NetworkPolicy. `operatorNamespace` is that of the operator's pod. The policy allows:
  * - the members on the peer port,
  * - all pods of the namespace on the peer port, while the cluster takes over from a running etcd,
  * - the operator's namespace, backup Jobs and the partner's site on the client and peer ports,
@@ -59,12 +48,8 @@ export interface PolicyState {
  * - monitoring on the metrics port,
  * - all sources on the health port.
  */
-export function networkPolicy(
-  cluster: EtcdCluster,
-  { isRestricted, operatorNamespace }: PolicyState,
-): NetworkPolicy | undefined {
+export function networkPolicy(cluster: EtcdCluster, operatorNamespace: string): NetworkPolicy {
   const { metadata, spec } = cluster;
-  if (spec.access?.networkPolicy === "None" || !(isRestricted || spec.access?.clients)) return undefined;
   const members = { podSelector: { matchLabels: memberSelector(metadata.name) } };
   const operator = { namespaceSelector: { matchLabels: { [NAMESPACE_NAME_LABEL]: operatorNamespace } } };
   const jobs = { podSelector: { matchExpressions: [{ key: LABELS.backup, operator: "Exists" }] } } as const;

@@ -14,7 +14,7 @@ import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { containerCommands, type PodWithCommands } from "./container-commands.ts";
 import { DATA_FOLDER } from "../jobs/backup-commands.ts";
 import { CERTIFICATE_MOUNT, certificateVolume, memberCertificatesVolume } from "../tls/certificate-volume.ts";
-import { releaseArguments, type EtcdRelease } from "./etcd-release.ts";
+import { releaseArguments } from "./etcd-release.ts";
 import { tlsArguments } from "../tls/tls-mode.ts";
 import { allowedPeerNames, memberCommonName } from "../tls/cluster-certificates.ts";
 import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "../kubernetes-objects.ts";
@@ -32,8 +32,12 @@ import { templateHash } from "../workload/template-hash.ts";
 import { VALUE_FILES_ENVIRONMENT } from "./value-files.ts";
 import { admittedPartner } from "../../types/cluster/partner-state.ts";
 import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
+import type { Settings } from "../../types/cluster/settings-schema.ts";
 
 const INCARNATION_FLAG = "--cluster-uid=";
+
+/** The effective settings that the template contains. */
+export type PodSettings = Pick<Settings, "compatibility" | "autoCompaction" | "requests">;
 
 /**
  * The template settings that do not come directly from the spec. An existing template keeps them, so that they cause no
@@ -48,8 +52,8 @@ export interface PreservedSettings {
   readonly tlsMode?: TlsMode;
   /** Whether the members share one certificate Secret or have one each. Defaults to Shared. */
   readonly layout?: SecretLayout;
-  /** The etcd release that the members are compatible with. Defaults to 3.6. */
-  readonly release?: EtcdRelease;
+  /** Defaults to etcd 3.6, and to the spec's compaction and requests. */
+  readonly settings?: PodSettings;
   /** Whether the pods keep the variable that enables value files in an image before format 4. Defaults to false. */
   readonly hasValueFilesVariable?: boolean;
   /** Whether the pods mount the ConfigMap with the policy file. Defaults to false. */
@@ -102,7 +106,8 @@ function podSpec(cluster: EtcdCluster, platform: Platform, preserved: PreservedS
 function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: PreservedSettings): Container {
   const { spec } = cluster;
   const hasTls = (preserved.tlsMode ?? "Disabled") !== "Disabled";
-  const resources = memberResources(spec);
+  const requests = preserved.settings?.requests;
+  const resources = memberResources(requests ? { resources: { ...spec.resources, requests } } : spec);
   const sourceUrls = takeOverTls(cluster)?.peerURLs;
   return {
     name: MEMBER_CONTAINER,
@@ -139,9 +144,10 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
 function memberCommand(
   cluster: EtcdCluster,
   { permitPublicKey }: Platform,
-  { quota, tlsMode = "Disabled", layout = "Shared", release = "v3.6" }: PreservedSettings,
+  { quota, tlsMode = "Disabled", layout = "Shared", settings }: PreservedSettings,
 ): readonly string[] {
   const { metadata, spec } = cluster;
+  const { compatibility = "v3.6", autoCompaction } = settings ?? {};
   const peerNames = new Set([...allowedPeerNames(metadata.name), ...sourcePeerNames(cluster)]);
   const partner = admittedPartner(cluster);
   if (partner) peerNames.add(memberCommonName(partner.name));
@@ -156,8 +162,8 @@ function memberCommand(
     ...tlsArguments(tlsMode, layout),
     "--",
     ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${[...peerNames].join(",")}`]),
-    ...releaseArguments(release),
-    ...serverArguments(spec, quota),
+    ...releaseArguments(compatibility),
+    ...serverArguments({ ...spec, server: { ...spec.server, ...(autoCompaction && { autoCompaction }) } }, quota),
   ];
 }
 

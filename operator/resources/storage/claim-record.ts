@@ -1,6 +1,9 @@
 import { ANNOTATIONS } from "../../types/names.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
-import type { EtcdRelease } from "../pod/etcd-release.ts";
+import { NO_COMPACTION } from "../../types/cluster-spec/server-schema.ts";
+import type { KnownDefaults } from "../../types/cluster/effective-settings.ts";
+import type { EtcdRelease } from "../../types/cluster/settings-schema.ts";
+import { durationMs } from "../../types/schema/duration.ts";
 
 const STRICTEST_FIRST: readonly TlsMode[] = ["Required", "Optional", "Disabled"];
 const NEWEST_FIRST: readonly EtcdRelease[] = ["v3.7", "v3.6"];
@@ -19,12 +22,9 @@ const ARGO_CD_ANNOTATIONS = {
  * outlive every other object.
  */
 export interface ClaimRecord {
-  /** Undefined if no claim has a record. */
-  readonly tlsMode: TlsMode | undefined;
+  /** The defaults of a cluster that adopts the claims. Each is undefined if no claim records it. */
+  readonly settings: KnownDefaults;
   readonly caDigest: string | undefined;
-  readonly release: EtcdRelease | undefined;
-  /** Whether the members get a NetworkPolicy even if the spec lists no clients. */
-  readonly isRestricted: boolean | undefined;
   readonly autoGrowSize: string | undefined;
   /** Whether the members belong to a standby, so that their adoption cannot make a second primary. */
   readonly isStandby?: boolean;
@@ -48,35 +48,50 @@ export interface RecordPatch {
 export function readRecord(claims: readonly AnnotatedClaim[]): ClaimRecord {
   const annotationValues = (key: string): readonly string[] =>
     claims.flatMap((claim) => claim.metadata.annotations?.[key] ?? []);
-  const modes = annotationValues(ANNOTATIONS.tlsMode);
-  const [releases, restricted] = [
-    annotationValues(ANNOTATIONS.compatibility),
-    annotationValues(ANNOTATIONS.restricted),
-  ];
+  const preferred = <Value extends string>(key: string, order: readonly Value[]): Value | undefined =>
+    order.find((value) => annotationValues(key).includes(value));
+  const flag = (key: string): boolean | undefined =>
+    annotationValues(key).length === 0 ? undefined : annotationValues(key).some((value) => value !== "false");
   return {
-    release: NEWEST_FIRST.find((release) => releases.includes(release)),
-    isRestricted: restricted.length === 0 ? undefined : restricted.some((value) => value !== "false"),
-    tlsMode: STRICTEST_FIRST.find((mode) => modes.includes(mode)),
+    settings: {
+      compatibility: preferred(ANNOTATIONS.compatibility, NEWEST_FIRST),
+      retention:
+        preferred(ANNOTATIONS.retention, [NO_COMPACTION]) ?? annotationValues(ANNOTATIONS.retention).find(isRetention),
+      hasRequests: flag(ANNOTATIONS.defaultRequests),
+      tlsMode: preferred(ANNOTATIONS.tlsMode, STRICTEST_FIRST),
+      networkPolicy: flag(ANNOTATIONS.restricted),
+      defragment: preferred(ANNOTATIONS.defragment, ["Disabled", "Automatic"]),
+    },
     caDigest: annotationValues(ANNOTATIONS.authorityDigest)[0],
     autoGrowSize: annotationValues(ANNOTATIONS.autoGrowSize)[0],
     restores: annotationValues(ANNOTATIONS.completedRestores).flatMap((names) => names.split(",")),
   };
 }
 
+function isRetention(text: string): boolean {
+  return /^\d+$/.test(text) || durationMs(text) !== undefined;
+}
+
 /** Returns the patch that writes the record to a claim, or undefined if the claim is up to date. */
 export function recordPatch(
-  { tlsMode, caDigest, release, isRestricted, autoGrowSize, restores, isStandby = false }: ClaimRecord,
+  { settings, caDigest, autoGrowSize, restores, isStandby = false }: ClaimRecord,
   { metadata }: AnnotatedClaim,
 ): RecordPatch | undefined {
+  const values = Object.entries({
+    [ANNOTATIONS.compatibility]: settings.compatibility,
+    [ANNOTATIONS.retention]: settings.retention,
+    [ANNOTATIONS.defaultRequests]: settings.hasRequests,
+    [ANNOTATIONS.tlsMode]: settings.tlsMode,
+    [ANNOTATIONS.restricted]: settings.networkPolicy,
+    [ANNOTATIONS.defragment]: settings.defragment,
+    [ANNOTATIONS.authorityDigest]: caDigest,
+    [ANNOTATIONS.autoGrowSize]: autoGrowSize,
+  });
   const annotations: Readonly<Record<string, string>> = {
     // A value that the claim already has is the user's, for example from spec.inheritedMetadata.
     ...Object.fromEntries(Object.entries(ARGO_CD_ANNOTATIONS).filter(([key]) => !metadata.annotations?.[key])),
-    ...(tlsMode !== undefined && { [ANNOTATIONS.tlsMode]: tlsMode }),
-    ...(caDigest !== undefined && { [ANNOTATIONS.authorityDigest]: caDigest }),
-    ...(release !== undefined && { [ANNOTATIONS.compatibility]: release }),
+    ...Object.fromEntries(values.flatMap(([key, value]) => (value === undefined ? [] : [[key, String(value)]]))),
     ...(isStandby !== isStandbyClaim({ metadata }) && { [ANNOTATIONS.standby]: String(isStandby) }),
-    ...(isRestricted !== undefined && { [ANNOTATIONS.restricted]: String(isRestricted) }),
-    ...(autoGrowSize !== undefined && { [ANNOTATIONS.autoGrowSize]: autoGrowSize }),
     ...(restores.length > 0 && { [ANNOTATIONS.completedRestores]: [...new Set(restores)].toSorted().join(",") }),
   };
   const isUpToDate = Object.entries(annotations).every(([key, value]) => metadata.annotations?.[key] === value);

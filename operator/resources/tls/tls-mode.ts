@@ -1,5 +1,3 @@
-import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
-import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { containerCommands, type PodWithCommands } from "../pod/container-commands.ts";
 import type { SecretLayout } from "./member-secrets.ts";
@@ -31,29 +29,6 @@ export function podTlsMode(pod: PodWithCommands | undefined): TlsMode {
   const flags = containerCommands(pod);
   if (flags.includes(`${MODE_FLAG}required`)) return "Required";
   return flags.includes(`${MODE_FLAG}optional`) ? "Optional" : "Disabled";
-}
-
-/**
- * Returns the TLS mode that the members should eventually use. If the spec sets no mode, the cluster keeps its current
- * one, because an upgrade or rollback of the operator must not disconnect any client. The current mode comes from the
- * StatefulSet's template, or from the status if the StatefulSet was deleted.
- *
- * A new cluster is bootstrapped with TLS, unless its status has already published a plaintext address. A cluster that
- * adopts the volumes of a deleted cluster uses `recordedMode`, which is read from their claims.
- */
-export function desiredTlsMode(cluster: EtcdCluster, template: TlsMode | undefined, recordedMode?: TlsMode): TlsMode {
-  const { spec, status } = cluster;
-  const configured = spec.tls?.mode ?? template;
-  if (configured !== undefined) return configured;
-  // A status without a mode predates the TLS default, and means that TLS is disabled.
-  const statusMode = status?.tls?.mode ?? "Disabled";
-  if (wasBootstrapped(cluster)) return statusMode;
-  // If no mode is recorded, the clients of the former cluster might not use TLS. If authentication is enabled, they
-  // have certificates.
-  if (spec.bootstrap?.adopt !== undefined)
-    return recordedMode ?? (spec.auth?.enabled === true ? "Required" : "Optional");
-  const isAddressPublished = status?.endpoints !== undefined;
-  return isAddressPublished && statusMode === "Disabled" ? "Disabled" : "Required";
 }
 
 /** The state that determines the TLS mode of the next template. */

@@ -12,6 +12,7 @@ export function podDisruptionBudget(
   cluster: EtcdCluster,
   name: string,
   minAvailable: number,
+  protectSurvivors: boolean,
 ): PodDisruptionBudget | undefined {
   const { metadata, spec } = cluster;
   if (spec.disruption.podDisruptionBudget === "None") return undefined;
@@ -21,7 +22,7 @@ export function podDisruptionBudget(
     metadata: ownedMetadata(cluster, name),
     spec: {
       minAvailable,
-      unhealthyPodEvictionPolicy: evictionPolicy(cluster, minAvailable),
+      unhealthyPodEvictionPolicy: evictionPolicy(cluster, minAvailable, protectSurvivors),
       selector: { matchLabels: memberSelector(metadata.name) },
     },
   };
@@ -31,10 +32,14 @@ export function podDisruptionBudget(
  * Decides whether a pod that is not ready may be evicted while too few are ready. Without a quorum no member is ready,
  * so AlwaysAllow would let a node upgrade destroy the last local volume.
  */
-function evictionPolicy({ spec, status }: EtcdCluster, minAvailable: number): "AlwaysAllow" | "IfHealthyBudget" {
+function evictionPolicy(
+  { spec }: EtcdCluster,
+  minAvailable: number,
+  protectSurvivors: boolean,
+): "AlwaysAllow" | "IfHealthyBudget" {
   // With minAvailable 0, IfHealthyBudget would block the eviction of every unhealthy pod.
   if (minAvailable === 0) return "AlwaysAllow";
-  const { protectSurvivors = status?.protectSurvivors, unhealthyPodEvictionPolicy } = spec.disruption;
+  const { unhealthyPodEvictionPolicy } = spec.disruption;
   const hasThreeVoters = minAvailable >= 2;
   return protectSurvivors && hasThreeVoters ? "IfHealthyBudget" : unhealthyPodEvictionPolicy;
 }

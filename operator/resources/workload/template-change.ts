@@ -2,10 +2,9 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { hasPolicy } from "../../types/cluster/policy-file.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
-import { desiredEtcdRelease } from "../pod/etcd-release.ts";
 import type { SecretLayout } from "../tls/member-secrets.ts";
 import type { Platform } from "../platform.ts";
-import { podTemplate, type PreservedSettings } from "../pod/pod-template.ts";
+import { podTemplate, type PodSettings, type PreservedSettings } from "../pod/pod-template.ts";
 import { mountsPolicy } from "../pod/policy-mount.ts";
 import { quotaFromCommand } from "../pod/server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
@@ -48,6 +47,7 @@ export interface TemplateChange {
 /** The state, other than the spec, that the template depends on. */
 export interface TemplateState {
   readonly diskBytes: number;
+  readonly settings?: PodSettings;
   /** The TLS mode of the next pods. It can differ from the spec, because the mode changes in steps. */
   readonly tlsMode?: TlsMode;
   /** The layout of the Secrets that the next pods mount. */
@@ -69,7 +69,7 @@ export function templateChange(
   cluster: EtcdCluster,
   platform: Platform,
   statefulSet: ExistingStatefulSet,
-  { diskBytes, tlsMode = "Disabled", layout = "Shared", canMountPolicy = false }: TemplateState,
+  { diskBytes, settings, tlsMode = "Disabled", layout = "Shared", canMountPolicy = false }: TemplateState,
 ): TemplateChange {
   const { annotations = {} } = statefulSet.metadata;
   const source = annotations[ANNOTATIONS.templateSource];
@@ -86,7 +86,7 @@ export function templateChange(
   const hasPolicyMount = mountsPolicy(statefulSet.spec?.template);
   const freshSettings = (): PreservedSettings => ({
     quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
-    release: desiredEtcdRelease(cluster, statefulSet.spec?.template),
+    ...(settings && { settings }),
     ...(keepsValueFilesVariable(statefulSet.spec?.template, memberImage(cluster.spec, platform)) && {
       hasValueFilesVariable: true,
     }),

@@ -1,6 +1,7 @@
 import type { FromSchema, Schema } from "../schema/schema.ts";
 
-const DEFRAGMENT = { type: "string", enum: ["Automatic", "Disabled"] } as const;
+/** Whether the operator defragments members. */
+export const DEFRAGMENT = { type: "string", enum: ["Automatic", "Disabled"] } as const;
 
 /**
  * The schema of `spec.maintenance`. It has no default, because the API server would also apply a default to existing
@@ -13,7 +14,7 @@ export const MAINTENANCE = {
     defragment: {
       ...DEFRAGMENT,
       description:
-        "Automatic defragments one member at a time when that frees enough space, and then disarms a NOSPACE alarm unless memory caused it. If unset, a new cluster uses Automatic, an adopted cluster uses Disabled, and an existing cluster keeps its setting.",
+        "Automatic defragments one member at a time when that frees enough space, and then disarms a NOSPACE alarm unless memory caused it. If unset, a new cluster uses Automatic, and an existing or adopted cluster keeps its setting.",
     },
   },
 } as const satisfies Schema;

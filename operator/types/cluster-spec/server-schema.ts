@@ -3,29 +3,38 @@ import { QUANTITY } from "../schema/quantity.ts";
 import type { Schema } from "../schema/schema.ts";
 import { EXTRA_ARGS } from "./server-flags.ts";
 
+/** The retention that turns automatic compaction off. */
+export const NO_COMPACTION = "0s";
+
+/** The unit of a compaction's retention. */
+export const COMPACTION_MODE = {
+  type: "string",
+  description: "Whether retention is a duration (Periodic) or a number of revisions (Revision).",
+  enum: ["Periodic", "Revision"],
+} as const satisfies Schema;
+
+/** The etcd releases that members can be compatible with. */
+export const COMPATIBILITY = { type: "string", enum: ["v3.6", "v3.7"] } as const satisfies Schema;
+
 const AUTO_COMPACTION = {
   type: "object",
   description:
-    "Automatic compaction of the key history. If unset, all history is kept until a client compacts it, as kube-apiserver does.",
+    "Automatic compaction of the key history. If unset, a new cluster keeps an hour. status.settings shows the result.",
   required: ["retention"],
   properties: {
-    mode: {
-      type: "string",
-      description: "Whether retention is a duration (Periodic) or a number of revisions (Revision).",
-      enum: ["Periodic", "Revision"],
-      default: "Periodic",
-    },
+    mode: { ...COMPACTION_MODE, default: "Periodic" },
     retention: {
       type: "string",
       description:
-        "How much history to keep: a duration such as 1h in mode Periodic, or a number of revisions in mode Revision.",
+        "How much history to keep: a duration such as 1h in mode Periodic, or a number of revisions in mode Revision. 0s keeps all history until a client compacts it.",
       maxLength: 32,
     },
   },
   "x-kubernetes-validations": [
     {
       rule: `self.mode != 'Periodic' || self.retention.matches('${DURATION_PATTERN}')`,
-      message: "autoCompaction.retention must be a duration such as 30m or 1h with mode Periodic",
+      message:
+        "autoCompaction.retention must be a duration such as 30m or 1h with mode Periodic, or 0s for no compaction",
       fieldPath: ".retention",
     },
     {
@@ -46,10 +55,9 @@ export const SERVER = {
   default: {},
   properties: {
     compatibility: {
-      type: "string",
+      ...COMPATIBILITY,
       description:
         "The etcd version that the members are compatible with. If unset, a new cluster uses 3.7 and an existing cluster keeps its version.",
-      enum: ["v3.6", "v3.7"],
     },
     quotaBackendBytes: {
       ...QUANTITY,

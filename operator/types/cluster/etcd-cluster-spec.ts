@@ -211,7 +211,11 @@ export const ETCD_CLUSTER_TEMPLATE = {
     server: SERVER,
     maintenance: MAINTENANCE,
     autoReplace: AUTO_REPLACE,
-    resources: RESOURCES,
+    resources: {
+      ...RESOURCES,
+      description:
+        "Resource requests and limits of each member's container. A new cluster requests cpu: 100m and memory: 256Mi, unless this field or a LimitRange has a value for that resource.",
+    },
     scheduling: SCHEDULING,
     podMetadata: POD_METADATA,
     inheritedMetadata: INHERITED_METADATA,

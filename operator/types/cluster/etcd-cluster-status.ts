@@ -11,6 +11,8 @@ import { MEMBER_PROGRESS } from "./member-progress.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
 import { PARTNER_STATUS } from "../cluster-spec/partner-schema.ts";
 import { LINEAGE, REPLACED_DATA_FIELDS, SEEDING } from "./seeding-schema.ts";
+import { RECORDED_DEFAULTS, SETTINGS } from "./settings-schema.ts";
+import { RISKS } from "./risks-schema.ts";
 
 const OPERATION = {
   type: "object",
@@ -197,6 +199,9 @@ export const ETCD_CLUSTER_STATUS = {
     autoGrowSize: text(
       "The volume size that spec.storage.autoGrow has reached. It remains when autoGrow is removed, so that new members get volumes of this size.",
     ),
+    risks: RISKS,
+    settings: SETTINGS,
+    defaults: RECORDED_DEFAULTS,
     maintenance: MAINTENANCE_STATUS,
     clusterID: text("The cluster ID, in hex. Only an in-place restore or a recovery changes it."),
     life: text(

@@ -84,7 +84,7 @@ export interface SiteReport {
   readonly switchovers: number;
   /** The common names that its peer port admits. */
   readonly peerNames: readonly string[];
-  /** Equal on members that would compact alike as the leader. */
+  /** How it compacts as the leader: `off`, `periodic MILLISECONDS` or `revision COUNT`. */
   readonly autoCompaction: string;
   /** The IDs of the current and of the removed members, as it has applied them. */
   readonly members: readonly HexId[];

@@ -41,7 +41,7 @@ export async function removeWorkers(operator: OperatorDeployment): Promise<void>
 /** Returns the placement and the self-healing of the manual's production manifest. */
 export function productionSettings(): object {
   const page = manualPages().find(({ path }) => path === "docs/production.md");
-  const { scheduling, autoReplace } = parse(page.blocks[0].text).spec;
+  const { scheduling, autoReplace } = parse(page.blocks.at(-1).text).spec;
   return { scheduling, autoReplace };
 }
 

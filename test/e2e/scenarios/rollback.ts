@@ -42,6 +42,9 @@ async function changeReleases(test: TestCase): Promise<void> {
     const time = await cluster.waitUntilRecovered(3, uids, ROLLOUT_LIMIT_MS);
     const images = await test.kubectl("get", "pods", "x-0", "x-1", "x-2", "--output=jsonpath={..spec..image}");
     test.check(images === [image, image, image].join(" "), `${name}: after ${time} the members run ${images}`);
+    const [{ command, resources }] = (await cluster.pod(0)).spec.containers;
+    const hasDefaults = command.some((flag) => flag.includes("compaction")) || resources.requests !== undefined;
+    test.check(!hasDefaults, `${name}: the stored cluster gets neither compaction nor requests`);
     const formats = ((await cluster.status()).members ?? []).map(({ dataFormat }) => dataFormat);
     test.check(
       formats.length === 3 && formats.every((reported) => reported === 4),

@@ -176,13 +176,7 @@ function builtObjects(): readonly (readonly [title: string, object: object])[] {
     ["client Service of a fully specified cluster", clientService(fullySpecified)],
     ["ConfigMap for applications", connectionConfig(minimal, { hasTls: true, ca: "a certificate", ordinals: [0] })],
     ["PodDisruptionBudget", budget ?? {}],
-    [
-      "NetworkPolicy",
-      networkPolicy(fullySpecified, {
-        isRestricted: true,
-        operatorNamespace: "kvorum-system",
-      }) ?? {},
-    ],
+    ["NetworkPolicy", networkPolicy(fullySpecified, "kvorum-system")],
     ["ServiceAccount", serviceAccount(minimal, "x-kvorum")],
     [
       "Job that calls members with TLS",

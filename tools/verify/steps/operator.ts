@@ -114,6 +114,12 @@ export const OPERATOR_STEPS: readonly Step[] = [
     parts: { flag: "--scenario", names: ["create", "lose-disk", "in-place"] },
   },
   step(
+    "unattended",
+    "The README's manifest compacts after an hour",
+    ["root", "Kubernetes"],
+    node(E2E, "--scenario", "unattended"),
+  ),
+  step(
     "standby",
     "A switchover under an API server, a cut link and a failover",
     ["root", "Kubernetes"],

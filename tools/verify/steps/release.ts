@@ -45,6 +45,7 @@ export const RELEASE_ONLY: readonly string[] = [
   "control-plane-faults",
   "etcd-swap",
   "every-kubernetes",
+  "unattended",
   "standby",
   "standby-disasters",
   "standby-copies",

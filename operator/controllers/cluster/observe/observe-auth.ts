@@ -4,10 +4,10 @@ import { keyOf } from "../../../kube/object-key.ts";
 import type { Authentication } from "../../../plan/cluster/observation.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import type { ClusterObjects } from "../cluster-objects.ts";
+import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
-import { podModes, desiredTls } from "../../tls/observe-tls.ts";
+import { podModes } from "../../tls/observe-tls.ts";
 import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
 import { inPlaceRestores } from "./observe-replacement.ts";
@@ -37,13 +37,13 @@ export interface AuthDependencies extends Pick<ControllerDependencies, "clock" |
 export async function observeAuth(
   { clock, informers, clients, cache }: AuthDependencies,
   cluster: EtcdCluster,
-  objects: Pick<ClusterObjects, "pods" | "statefulSet" | "claims">,
+  objects: Pick<ObjectsWithSecrets, "pods" | "settings">,
   probes: readonly ProbedPod[],
 ): Promise<Authentication | undefined> {
   const { spec, metadata, status } = cluster;
   const desired = spec.auth?.enabled;
   const acceptsCertificates = podModes(cluster, objects).some((mode) => mode !== "Disabled");
-  const desiredMode = desiredTls(cluster, objects);
+  const desiredMode = objects.settings.tlsMode;
   const isDisablingTls = desiredMode === "Disabled" && acceptsCertificates;
   const lacksTls = desired === true && desiredMode !== "Required";
   const isNeeded = acceptsCertificates

@@ -32,13 +32,11 @@ import {
 import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { observePinnedImage } from "../../image-format.ts";
-import { hasDefaultNetworkPolicy } from "../has-default-network-policy.ts";
 import { orphanedObjects } from "./orphaned-objects.ts";
 import { probePod, readMembers, type ProbeDependencies } from "./probe-members.ts";
 import { observeAuth, withAuth, type AuthState } from "./observe-auth.ts";
 import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeSeedRestore } from "./observe-seed-restore.ts";
-import { spaceSettings } from "./observe-space.ts";
 import { observeClaims } from "./observe-claims.ts";
 import { claimTemplateState, renewalSettings } from "./observe-storage.ts";
 import { observeTakeOver, sourceClient } from "../takeover/observe-takeover.ts";
@@ -60,6 +58,9 @@ import type { UnresponsiveTracker } from "../unresponsive-tracker.ts";
 import { desiredObjects } from "../desired-objects.ts";
 import { observePartner } from "./observe-partner.ts";
 import { observeReplacement } from "./observe-replacement.ts";
+import { observeSettings } from "./observe-settings.ts";
+import { compacts } from "../../../types/cluster/effective-settings.ts";
+import { primaryDefaults } from "../../../plan/cluster/partner/primary-defaults.ts";
 
 /** An observation, together with the Kubernetes objects that it was built from. */
 export interface Observed {
@@ -117,18 +118,17 @@ export async function observeCluster(
   const nowMs = dependencies.clock.unixMs();
   const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
   const minAvailable = members && budgetMinimum(cluster, objects, { pods, members, recorded });
-  const isRestricted = hasDefaultNetworkPolicy(dependencies, cluster, objects.statefulSet, objects.claims);
   const externalAddresses = observeExternalAddresses(dependencies, cluster, objects);
   const tls = observedTls(dependencies, cluster, objects);
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
   const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
   const { policy, policyConfig } = observePolicy(dependencies, cluster, objects);
-  const access = { isRestricted, externalAddresses, tlsMode: tls.mode };
+  const access = { externalAddresses, tlsMode: tls.mode };
   const inputs = { ...access, minAvailable, policyConfig, templateChange: safeChange };
   const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, pods, members });
   const { layout } = objects.secrets;
   const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
-  const settings = { ...clusterSettings(cluster, objects), isRestricted, outside: externalAddresses, tls };
+  const settings = { ...clusterSettings(cluster, objects), outside: externalAddresses, tls };
   const pinned = observePinnedImage(dependencies, cluster, probes);
   const observation: Observation = {
     nowMs,
@@ -156,7 +156,8 @@ export async function observeCluster(
   const located = await withNodes(nodes, objects, await withMountFailures(dependencies.client, objects, observation));
   const checked = await withDryRuns(dependencies.client, cluster, objects, located);
   const preferredClient = () => (takeover ? sourceClient(takeover, pods) : observedPartner?.primaryClient);
-  return { observation: checked, objects, desiredResources, preferredClient };
+  const effective = observeSettings(dependencies, cluster, objects, primaryDefaults(checked));
+  return { observation: checked, objects: { ...objects, ...effective }, desiredResources, preferredClient };
 }
 
 function probePods(
@@ -171,9 +172,9 @@ function probePods(
   );
 }
 
-function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cluster, "tls"> {
+function clusterSettings(cluster: EtcdCluster, objects: ObjectsWithSecrets): Omit<Cluster, "tls"> {
   const { name, uid, generation = 0, finalizers = [] } = cluster.metadata;
-  const { replicas, paused, bootstrap, autoReplace, ignoreSuccessor } = cluster.spec;
+  const { replicas, paused, bootstrap, autoReplace, ignoreSuccessor, storage } = cluster.spec;
   const nodeGoneForMs = durationMs(autoReplace?.nodeGoneFor ?? "");
   return {
     name,
@@ -182,7 +183,9 @@ function clusterSettings(cluster: EtcdCluster, objects: ClusterObjects): Omit<Cl
     desired: replicas,
     paused,
     hasFinalizer: finalizers.includes(FINALIZERS.cluster),
-    ...spaceSettings(cluster),
+    defragment: objects.settings.defragment,
+    hasAutoCompaction: compacts(objects.settings),
+    ...(storage.autoGrow && { autoGrowLimit: String(storage.autoGrow.limit) }),
     ...renewalSettings(cluster, objects),
     ...(nodeGoneForMs !== undefined && { nodeGoneForMs }),
     ...(autoReplace?.damagedData === true && { replacesDamaged: true }),
@@ -274,10 +277,10 @@ function parseOperation(stored: NonNullable<NonNullable<EtcdCluster["status"]>["
 /** Computes `minAvailable` of the PodDisruptionBudget. */
 function budgetMinimum(
   cluster: EtcdCluster,
-  objects: ClusterObjects,
+  objects: ObjectsWithSecrets,
   { pods, members, recorded: { operation } }: Pick<QuorateObservation, "pods" | "members" | "recorded">,
 ): number {
-  const { protectSurvivors = cluster.status?.protectSurvivors } = cluster.spec.disruption;
+  const { protectSurvivors } = objects.settings;
   const limit = memberOrdinals(cluster, objects);
   const forQuorum = readyPodsToKeep(pods, members, cluster.spec.replicas, operation?.type === "Renew", limit);
   return Math.max(forQuorum, protectSurvivors ? readyPodsToKeepForDamage(pods, operation) : 0);

@@ -5,7 +5,6 @@ import { divergedPods, standbyVolume, type StandbyVolume } from "../../../plan/c
 import type { Partner } from "../../../plan/cluster/partner/observed-partner.ts";
 import { partnerOrdinal, siteView, type SiteView } from "../../../plan/cluster/partner/site-view.ts";
 import { runningProcesses } from "../../../plan/cluster/running-processes.ts";
-import { desiredEtcdRelease } from "../../../resources/pod/etcd-release.ts";
 import { quotaBytes } from "../../../resources/pod/server-arguments.ts";
 import { isTakingOver } from "../../../types/cluster-spec/takeover-schema.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
@@ -16,7 +15,8 @@ import { partnerAccess } from "../cluster-clients.ts";
 import type { IdentityProber } from "../identity-prober.ts";
 import { observedMembers, type ProbedPod } from "./probe-members.ts";
 import { probePartner, type ProbedPartnerPod } from "./probe-partner.ts";
-import { copyOrdinals, type ClusterObjects } from "../cluster-objects.ts";
+import { copyOrdinals } from "../cluster-objects.ts";
+import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 
 /** The other site, and this site's part of the member list. */
 export interface ObservedPartner {
@@ -31,7 +31,7 @@ interface OwnProbes {
   readonly probes: readonly ProbedPod[];
   readonly members: readonly Member[] | undefined;
   readonly probedMs: number;
-  readonly objects: ClusterObjects;
+  readonly objects: ObjectsWithSecrets;
   /** Reads `members` again. */
   readonly listMembers: () => Promise<readonly Member[] | undefined>;
 }
@@ -77,7 +77,7 @@ export async function observePartner(
     requestedSwitchover: spec.partner?.switchover ?? 0,
     quotaBytes: quotas.length > 0 ? Math.min(...quotas) : quotaBytes(spec),
     usedSwitchover: (isAwaited ? spec.partner?.switchover : status?.partner?.switchovers) ?? 0,
-    release: desiredEtcdRelease(cluster, undefined),
+    release: own.objects.settings.compatibility,
     pods,
     misplaced,
     probedMs: own.probedMs,

@@ -69,6 +69,7 @@ export function observeTemplate(
   const { layout } = objects.secrets;
   return templateChange(cluster, dependencies.platform, set, {
     diskBytes,
+    settings: objects.settings,
     tlsMode: nextTls(dependencies, cluster, objects),
     layout,
     canMountPolicy: canMountPolicy(dependencies, cluster),

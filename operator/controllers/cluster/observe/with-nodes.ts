@@ -62,7 +62,13 @@ function isAtRest({ cluster, pods, claims, recorded, restoreRequest, replacement
 
 function observedNode(reference: string, lookup: Lookup<NodeSummary>): ObservedNode {
   if (lookup.kind !== "Found") return { name: reference, state: lookup.kind === "Absent" ? "Gone" : "Unknown" };
-  const { name, ready, isCordoned, zone } = lookup.value;
+  const { name, ready, isCordoned, zone, labels } = lookup.value;
   const state = ready === "True" ? "Ready" : ready === "Unknown" ? "Unreachable" : "NotReady";
-  return { name, state, ...(isCordoned && { isCordoned }), ...(zone !== undefined && { zone }) };
+  return {
+    name,
+    state,
+    ...(isCordoned && { isCordoned }),
+    ...(zone !== undefined && { zone }),
+    ...("karpenter.sh/nodepool" in labels && { hasKarpenter: true }),
+  };
 }

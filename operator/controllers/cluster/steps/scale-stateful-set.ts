@@ -1,12 +1,10 @@
 import { SHORT_CALL_LIMITS } from "../../../kube/api-call.ts";
 import { statefulSetKind } from "../../../kube/kinds.ts";
-import { desiredEtcdRelease } from "../../../resources/pod/etcd-release.ts";
 import type { PreservedSettings } from "../../../resources/pod/pod-template.ts";
 import { quotaBytes } from "../../../resources/pod/server-arguments.ts";
 import { statefulSet } from "../../../resources/workload/stateful-set.ts";
 import { grownQuotaBytes, renewsVolumes } from "../../../resources/storage/volume-size.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { adoptedRecord } from "../claim-records.ts";
 import { smallestVolumeBytes } from "../cluster-objects.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
@@ -63,14 +61,13 @@ function freshSettings(
 ): PreservedSettings {
   const diskBytes = smallestVolumeBytes(cluster, objects);
   const preservedBytes = grownQuotaBytes(cluster, diskBytes);
-  const record = adoptedRecord(cluster, objects);
   return {
     serviceAccountName: objectNames(dependencies, cluster, undefined).account,
     ...(renewsVolumes(cluster) && { quota: { diskBytes } }),
     ...(preservedBytes !== undefined && { quota: { preservedBytes } }),
     tlsMode: nextTls(dependencies, cluster, objects),
     layout: objects.secrets.layout,
-    release: desiredEtcdRelease(cluster, undefined, record.release),
+    settings: objects.settings,
     policy: canMountPolicy(dependencies, cluster),
   };
 }

@@ -20,6 +20,7 @@ import type { ClusterObjects } from "../cluster-objects.ts";
 import { observedMembers, peerEndpoint } from "../observe/probe-members.ts";
 import { checkSourceTls } from "./check-source-tls.ts";
 import { sourceAccess, type SourceAccess } from "./source-access.ts";
+import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
 
 const CREDENTIALS_ADVICE =
   "spec.bootstrap.takeOver.userSecretRef needs the password of a user with the role root, or tlsSecretRef the certificate of one";
@@ -41,7 +42,7 @@ export interface ObservedTakeOver {
 export async function observeTakeOver(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  objects: ClusterObjects,
+  objects: ObjectsWithSecrets,
   ownMemberList: readonly Member[] | undefined,
 ): Promise<ObservedTakeOver | undefined> {
   const { metadata, spec, status } = cluster;
@@ -52,7 +53,7 @@ export async function observeTakeOver(
   const settings = {
     goal: request.goal,
     hasBegun,
-    release: spec.server.compatibility ?? "v3.6",
+    release: objects.settings.compatibility,
     quotaBytes: quotaBytes(spec),
     hasTlsMode: spec.tls?.mode !== undefined,
     ...(tls && { tls }),

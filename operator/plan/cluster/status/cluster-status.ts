@@ -2,7 +2,6 @@ import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { setCondition, timestamp, type Condition, type ConditionUpdate } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ClusterOperation, EtcdClusterStatus, MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
-import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
 import { clientUrl, hostUrl, memberSelector, podName, formatLabelSelector } from "../../../types/names.ts";
 import { runbookSuffix } from "../../../types/cluster/runbook.ts";
 import { truncateMessage } from "../../backup/status-message.ts";
@@ -46,7 +45,7 @@ export interface StatusOptions {
 }
 
 /**
- * Computes the complete status of an EtcdCluster from the observation and the decision. The status includes the
+ * Computes the status of an EtcdCluster, apart from its settings and risks. The status includes the
  * decision's operation, so that the operation is recorded before the step begins. Fields that earlier steps recorded,
  * such as `clusterID` and `seed`, are carried over unchanged.
  */
@@ -102,11 +101,8 @@ export function clusterStatus(
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
-    ...(desired.defragment && { maintenance: { defragment: desired.defragment } }),
     ...runningVersions(observation),
     ...(desired.pinnedImage && { pinnedImage: desired.pinnedImage }),
-    ...(!observation.statefulSet && !wasBootstrapped(cluster) && { protectSurvivors: true }),
-    ...(desired.isRestricted && { restricted: true }),
     endpoints: endpointsStatus(cluster, desired),
     tls: {
       ...tlsStatus(desired.tls),

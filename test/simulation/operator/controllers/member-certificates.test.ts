@@ -65,7 +65,7 @@ async function revertToSharedCertificate(): Promise<void> {
   });
   const { labels, ownerReferences } = objects.get("secrets", "x-kvorum-member-0").metadata;
   objects.create("secrets", { metadata: { name: desired.secret, namespace: "ns", labels, ownerReferences }, data });
-  const template = podTemplate(cluster, PLATFORM, { tlsMode: "Required", release: "v3.7" });
+  const template = podTemplate(cluster, PLATFORM, { tlsMode: "Required", settings: cluster.status?.settings });
   objects.patch("statefulSets", "x", { spec: { template } });
   for (const ordinal of ["0", "1", "2"]) {
     objects.patch("pods", `x-${ordinal}`, template);

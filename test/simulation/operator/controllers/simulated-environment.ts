@@ -8,6 +8,7 @@ import { flagValue, SimulatedJobs } from "./simulated-jobs.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 import { SimulatedNodes } from "./simulated-nodes.ts";
 import { NAMESPACE, type StoredObjects } from "./stored-objects.ts";
+import { parseAutoCompaction } from "../../../../server/config/features/auto-compaction.ts";
 
 /** A finalizer that keeps a deleted object until it is out of use. It models kubelets and PVC protection. */
 const IN_USE_FINALIZER = "simulation/in-use";
@@ -291,7 +292,7 @@ export class SimulatedEnvironment {
       quotaBytes,
       site: {
         peerNames: flagValue(containers[0]?.command, "peer-cert-allowed-cn").split(","),
-        autoCompaction: flagValue(containers[0]?.command, "auto-compaction-retention"),
+        autoCompaction: compactionReport(containers[0]?.command),
       },
       policy: { file },
     });
@@ -368,4 +369,9 @@ function isTerminating({ deletionTimestamp }: StoredObject["metadata"]): boolean
 
 function conditionsOf(pod: StoredObject): readonly Condition[] {
   return ((pod["status"] ?? {}) as { readonly conditions?: readonly Condition[] }).conditions ?? [];
+}
+
+function compactionReport(command) {
+  const [mode, retention] = ["mode", "retention"].map((name) => flagValue(command, `auto-compaction-${name}`));
+  return Object.values(parseAutoCompaction(mode || "periodic", retention || "0").value).join(" ");
 }

@@ -119,7 +119,7 @@ describe("defragmentation", () => {
     expect([space().defragmented, space().alarms.length]).toEqual([[], 1]);
   });
 
-  test("removing spec.maintenance keeps the defragmentation setting, and an adopted cluster starts with Disabled", async () => {
+  test("removing spec.maintenance keeps the defragmentation setting, and so does an adoption", async () => {
     const mode = () => simulation.cluster().status?.maintenance?.defragment;
     await createHealthyCluster(simulation, { ...SPEC, maintenance: { defragment: "Disabled" } });
     await simulation.settle({ maintenance: null });
@@ -158,7 +158,7 @@ describe("the SpaceLow condition", () => {
   });
 
   test("SpaceLow suggests autoCompaction if old revisions are the cause", async () => {
-    await createHealthyCluster(simulation, SPEC);
+    await createHealthyCluster(simulation, { ...SPEC, server: { autoCompaction: { retention: "0s" } } });
     space().oldRevisions = 1000;
     await setDataSize(0.85 * QUOTA);
     expect(condition("SpaceLow")?.message).toContain("set spec.server.autoCompaction");

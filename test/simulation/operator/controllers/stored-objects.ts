@@ -23,6 +23,7 @@ export const RESOURCES = {
   serviceAccounts: "v1/serviceaccounts",
   secrets: "v1/secrets",
   certificates: "cert-manager.io/v1/certificates",
+  limitRanges: "v1/limitranges",
   networkPolicies: "networking.k8s.io/v1/networkpolicies",
   disruptionBudgets: "policy/v1/poddisruptionbudgets",
 } as const;

@@ -14,11 +14,10 @@ const OPERATOR_NAMESPACE = "kvorum-system";
 /** Returns the NetworkPolicy of a cluster with the given access and Service settings. */
 function policyOf(
   access: EtcdClusterSpecInput["access"],
-  isRestricted = true,
   service: EtcdClusterSpecInput["service"] = {},
 ): NetworkPolicy | undefined {
   const cluster = etcdCluster({ service, ...(access && { access }) });
-  return networkPolicy(cluster, { isRestricted, operatorNamespace: OPERATOR_NAMESPACE });
+  return networkPolicy(cluster, OPERATOR_NAMESPACE);
 }
 
 const NAMESPACE = etcdCluster().metadata.namespace;
@@ -78,9 +77,9 @@ describe("a cluster's NetworkPolicy", () => {
 
   test("admits all clients if the Service is exposed externally, unless clients are listed", () => {
     for (const type of ["NodePort", "LoadBalancer"] as const) {
-      expect(admittedCallers(policyOf(undefined, true, { type }), 2379)).toEqual(Object.keys(CALLERS));
-      expect(admittedCallers(policyOf({ clients: [] }, true, { type }), 2379)).toEqual(OPERATOR_AND_BACKUP);
-      expect(admittedCallers(policyOf(undefined, true, { type }), 2380)).toEqual(["member", "operator", "backup"]);
+      expect(admittedCallers(policyOf(undefined, { type }), 2379)).toEqual(Object.keys(CALLERS));
+      expect(admittedCallers(policyOf({ clients: [] }, { type }), 2379)).toEqual(OPERATOR_AND_BACKUP);
+      expect(admittedCallers(policyOf(undefined, { type }), 2380)).toEqual(["member", "operator", "backup"]);
     }
   });
 
@@ -108,10 +107,4 @@ describe("a cluster's NetworkPolicy", () => {
   test("admits all callers to the health port", () => {
     expect(admittedCallers(policyOf({ clients: [], metrics: [] }), 2382)).toEqual(Object.keys(CALLERS));
   });
-});
-
-test("a policy is created only if the cluster is restricted by default or lists clients, and never if networkPolicy is None", () => {
-  expect(policyOf(undefined, false)).toBeUndefined();
-  expect(policyOf({ clients: [] }, false)).toBeDefined();
-  expect(policyOf({ networkPolicy: "None", clients: [] })).toBeUndefined();
 });

@@ -25,18 +25,10 @@ test("podDisruptionBudget None creates no budget", () => {
 });
 
 test.each([
-  [undefined, true, 2, "IfHealthyBudget"],
-  [undefined, true, 1, "AlwaysAllow"],
-  [undefined, undefined, 2, "AlwaysAllow"],
-  [true, undefined, 2, "IfHealthyBudget"],
-  [false, true, 2, "AlwaysAllow"],
-])(
-  "protectSurvivors %s in the spec and %s in the status, with minAvailable %i, gives %s",
-  (specified, recorded, minAvailable, policy) => {
-    const cluster = {
-      ...etcdCluster({ disruption: specified === undefined ? {} : { protectSurvivors: specified } }),
-      status: recorded ? { protectSurvivors: recorded } : {},
-    };
-    expect(podDisruptionBudget(cluster, "x-kvorum", minAvailable)?.spec.unhealthyPodEvictionPolicy).toBe(policy);
-  },
-);
+  [true, 2, "IfHealthyBudget"],
+  [true, 1, "AlwaysAllow"],
+  [false, 2, "AlwaysAllow"],
+])("protectSurvivors %s with minAvailable %i gives %s", (protectSurvivors, minAvailable, policy) => {
+  const budget = podDisruptionBudget(etcdCluster(), "x-kvorum", minAvailable, protectSurvivors);
+  expect(budget?.spec.unhealthyPodEvictionPolicy).toBe(policy);
+});

@@ -30,7 +30,7 @@ test("a larger volume does not change the template, whether or not it has been e
     expect(change).toEqual({
       cause: "None",
       lastCause: "Spec",
-      preserved: { quota: { preservedBytes: GiB }, serviceAccountName: "x-kvorum", release: "v3.6" },
+      preserved: { quota: { preservedBytes: GiB }, serviceAccountName: "x-kvorum" },
     });
   }
 });
@@ -40,7 +40,7 @@ test("if the template changes for another reason, the quota follows the actual d
   expect(templateChange(withSpec(spec), PLATFORM, existing, { diskBytes: gibibytesToBytes(2) })).toEqual({
     cause: "Spec",
     lastCause: "Spec",
-    preserved: { quota: { diskBytes: 2 * GiB }, serviceAccountName: "x-kvorum", release: "v3.6" },
+    preserved: { quota: { diskBytes: 2 * GiB }, serviceAccountName: "x-kvorum" },
   });
   expect(
     templateChange(withSpec(LARGE), UPGRADED_PLATFORM, existing, { diskBytes: gibibytesToBytes(8) }),

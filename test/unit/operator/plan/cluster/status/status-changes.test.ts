@@ -184,14 +184,6 @@ test.each([
     { oldCopyUID: "c1" },
     { oldCopyUID: "c1" },
   ],
-  ["the defaults of a new cluster", { statefulSet: undefined }, {}, { protectSurvivors: true }],
-  [
-    "no new defaults for a bootstrapped cluster",
-    { statefulSet: undefined },
-    { clusterID: "c1" },
-    { protectSurvivors: undefined },
-  ],
-  ["no new defaults beside a StatefulSet", {}, {}, { protectSurvivors: undefined, restricted: undefined }],
   [
     "the last authentication while it is unknown",
     { cluster: { auth: {} } },
@@ -209,12 +201,6 @@ test.each([
     {},
     { auth: { enabled: true }, authFromStandby: true },
     { auth: undefined, authFromStandby: undefined },
-  ],
-  [
-    "the settings in force",
-    { cluster: { defragment: "Auto", isRestricted: true } },
-    {},
-    { maintenance: { defragment: "Auto" }, restricted: true },
   ],
   [
     "the phase of a takeover",

@@ -1,0 +1,40 @@
+import { podEtcdRelease } from "../../../resources/pod/etcd-release.ts";
+import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
+import {
+  effectiveSettings,
+  type EffectiveSettings,
+  type KnownDefaults,
+} from "../../../types/cluster/effective-settings.ts";
+import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { memberObjectName } from "../../../types/names.ts";
+import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { BY_NAMESPACE } from "../../informers.ts";
+import { adoptedRecord } from "../claim-records.ts";
+import type { ClusterObjects } from "../cluster-objects.ts";
+import { hasObject } from "../object-names.ts";
+import { readRecord } from "../../../resources/storage/claim-record.ts";
+
+/** Reads the evidence for a cluster's effective settings from the caches, and returns those settings. */
+export function observeSettings(
+  { informers }: Pick<ControllerDependencies, "informers">,
+  cluster: EtcdCluster,
+  objects: Pick<ClusterObjects, "statefulSet" | "claims">,
+  primary: KnownDefaults = {},
+): EffectiveSettings {
+  const { name, namespace } = cluster.metadata;
+  const template = objects.statefulSet?.spec?.template;
+  const claims = objects.claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
+  const rules = informers.limitRanges.byIndex(BY_NAMESPACE, namespace).flatMap(({ spec }) => spec?.limits ?? []);
+  return effectiveSettings(cluster, {
+    applied: {
+      ...(template && { compatibility: podEtcdRelease(template), tlsMode: podTlsMode(template) }),
+      ...(hasObject(cluster, informers.networkPolicies, memberObjectName(name)) && { networkPolicy: true }),
+    },
+    adopted: { ...adoptedRecord(cluster, objects).settings, networkPolicy: readRecord(claims).settings.networkPolicy },
+    primary,
+    // The API server gives a rule that has a `default` or a `max` a `defaultRequest`.
+    limitedResources: rules.flatMap(({ defaultRequest, min, max, maxLimitRequestRatio }) =>
+      Object.keys({ ...defaultRequest, ...min, ...max, ...maxLimitRequestRatio }),
+    ),
+  });
+}
