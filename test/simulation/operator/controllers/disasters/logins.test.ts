@@ -59,17 +59,24 @@ test.each(courseSeeds(COURSES))("a standby that becomes the primary changes no l
   changePrimary();
   changeStandby();
 
-  const before = course.logins;
-  course.simulation.disturb = () => expect(course.logins).toEqual(before);
+  let expected = course.logins;
+  course.simulation.disturb = () => expect(course.logins).toEqual(expected);
+  // A restore deletes the users whose EtcdUsers are gone, and changes no other login.
+  const restoreInPlace = async () => {
+    const gone = Object.keys(USERS).filter((name) => !objects().find("users", name));
+    expected = Object.fromEntries(Object.entries(expected).filter(([name]) => !gone.includes(name)));
+    course.simulation.disturb = () => expect(course.logins).toMatchObject(expected);
+    await course.restoreInPlace();
+  };
   if (!isSwitchover || !(await course.trySwitchover())) {
     await course.cutLink();
     changeStandby();
     await course.failOver(seed % 3 === 1 ? {} : { storeRef: { name: "s" } });
-    await pick([() => course.settle(), () => course.restoreInPlace(), () => course.adopt()])();
+    await pick([() => course.settle(), restoreInPlace, () => course.adopt()])();
   }
   await course.restartOperator();
   await course.expireCaches();
-  expect(course.logins).toEqual(before);
+  expect(course.logins).toEqual(expected);
 });
 
 test("a stale EtcdUser is reported, and each part applies once a person changes it", async () => {
