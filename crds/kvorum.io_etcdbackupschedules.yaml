@@ -171,7 +171,7 @@ spec:
                       message: "startingDeadlineSeconds must be 10 to 604800: it is the number of seconds that a backup may start late"
                 retention:
                   type: object
-                  description: The retention policy. The operator deletes backups that exceed either limit, together with their snapshots. The count restarts after an in-place restore, a recovery or a re-creation of the cluster, and the newest verified backup from before that event is kept until you delete it. status.retained lists the backups that exist beyond the limits.
+                  description: The retention policy. The operator deletes backups that exceed either limit, together with their snapshots. The count restarts after an in-place restore or a recovery, and the newest verified backup from before it stays. So do all backups of a lost cluster, and those that the archive needs. status.retained lists the backups that exist beyond the limits.
                   properties:
                     keepLast:
                       type: integer
@@ -208,7 +208,7 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^([0-9]+([.][0-9]+)?(ms|s|m|h))+$')
                           message: must be a duration such as 100ms, 30s, 5m or 720h
-                      description: How far back the archive reaches at least, provided that the retention keeps a backup of that age.
+                      description: How far back the archive reaches at least.
                       default: 168h
                 rehearsal:
                   type: object
@@ -285,7 +285,7 @@ spec:
                         description: The name of the EtcdBackup.
                       reason:
                         type: string
-                        description: "Why the backup still exists. Restoring: an EtcdRestore is reading it. Rehearsed: it is being rehearsed, or was the last to pass a rehearsal. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted."
+                        description: "Why the backup still exists. Restoring: an EtcdRestore is reading it. Rehearsed: it is being rehearsed, or was the last to pass a rehearsal. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or the loss of the cluster. Archive: the archive needs it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted."
                         enum:
                           - Restoring
                           - LastVerified
@@ -293,6 +293,7 @@ spec:
                           - Failed
                           - Deleting
                           - Rehearsed
+                          - Archive
                 archive:
                   type: object
                   description: What the archive holds of the cluster's current data.

@@ -2106,7 +2106,7 @@ spec:
                           maxLength: 1024
                         bumpRevision:
                           type: boolean
-                          description: Starts the new cluster one billion revisions above the snapshot, and marks the older revisions as compacted. Set it if the original cluster's clients will use the new one, so that they list again.
+                          description: Unless this is false, the new cluster starts one billion revisions above the highest that is known of the original, and the older revisions count as compacted. Clients of the original then list again.
                         sha256:
                           type: string
                           description: The expected SHA-256 checksum of the snapshot. Not checked if unset.
@@ -2305,7 +2305,7 @@ spec:
                       default: 1
                 ignoreSuccessor:
                   type: string
-                  description: "The ID of the cluster that has replaced this site in a failover. Set it only if that cluster is lost or stopped for good: this site then starts as a primary again, without that cluster's writes."
+                  description: "The ID of the cluster that has replaced this site in a failover. Set it only if that cluster is lost or stopped for good: this site then starts as a primary again, without that cluster's writes, and above its revisions."
                   maxLength: 16
                   pattern: ^[0-9a-f]+$
                 paused:
@@ -2662,6 +2662,25 @@ spec:
                           type: string
                           maxLength: 4096
                           description: For a recovery or a failover, the pod that had the data.
+                    ancestors:
+                      type: array
+                      description: The clusters that this one descends from, newest first. Its backups record them.
+                      maxItems: 16
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required:
+                          - id
+                          - until
+                        properties:
+                          id:
+                            type: string
+                            maxLength: 4096
+                            description: Its cluster ID in hex, or the UID of its EtcdCluster.
+                          until:
+                            type: string
+                            format: date-time
+                            description: When this cluster took its place.
                 replacedData:
                   type: object
                   description: The snapshot of the data that the last in-place restore or recovery has replaced.

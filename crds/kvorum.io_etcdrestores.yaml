@@ -113,7 +113,7 @@ spec:
                           maxLength: 63
                         clusterUID:
                           type: string
-                          description: The UID of the EtcdCluster, if several clusters have had the same name. Defaults to the one that was backed up last.
+                          description: The UID of the EtcdCluster, if several clusters have had the same name. Required unless one of them descends from the others.
                           maxLength: 64
                   x-kubernetes-validations:
                     - rule: "(has(self.backupRef) ? 1 : 0) + (has(self.snapshot) ? 1 : 0) + (has(self.latest) ? 1 : 0) == 1"
@@ -155,7 +155,7 @@ spec:
                       message: set replacedData.storeRef to save the current data, or replacedData.discard to delete it, but not both
                 bumpRevision:
                   type: boolean
-                  description: Starts the new cluster one billion revisions above the snapshot, and marks the older revisions as compacted. Set it if the original cluster's clients will use the new one, so that they list again. A restore in place always does this.
+                  description: Unless this is false, the new cluster starts one billion revisions above the highest that is known of the original, and the older revisions count as compacted. Clients of the original then list again. A restore in place always does this.
                 template:
                   type: object
                   properties:

@@ -22,7 +22,7 @@ export interface BackupFindFlags extends StoreFlags {
 export function backupFind(flags: BackupFindFlags, environment: JobEnvironment): Promise<number> {
   return runJob(flags, environment, async (open, { log }) => {
     const store = await open();
-    const { manifest, others, skipped } = await findLatestBackup(store, flags, log);
+    const { manifest, skipped } = await findLatestBackup(store, flags, log);
     const { key, sha256, revision, clusterID, clusterUID, completedAt } = manifest;
     // Ignore failures, because a restore must work with credentials that can read only the backups.
     const catalogs = await readCatalogs(store, { ...flags, clusterUid: clusterUID }).catch(() => []);
@@ -39,7 +39,6 @@ export function backupFind(flags: BackupFindFlags, environment: JobEnvironment):
       clusterUID,
       completedAt,
       ...snapshotSizes(manifest),
-      others,
       ...(archivedRevision !== undefined && { archivedRevision }),
       ...(cause !== undefined && { skipped: { count: skipped.length, cause } }),
     };

@@ -2,6 +2,7 @@ import { currentRevision, isCertificateRefusal, isLoginRefusal } from "../etcd/e
 import { LoginRequiredError, type ClientTls, type UserLogin } from "../etcd/snapshot-source.ts";
 import type { ArchiveTarget } from "../types/backup/archive-schema.ts";
 import { parseSnapshotKey } from "../types/backup/backup-layout.ts";
+import type { Manifest } from "../types/backup/manifest.ts";
 import { JobError, toJobError } from "./job/job-error.ts";
 import { objectUri, type StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";
@@ -29,6 +30,7 @@ export interface BackupUploadFlags extends StoreFlags {
   readonly alone?: boolean;
   /** Whether a restore, a recovery or a rejoin replaces this data. */
   readonly replacedData?: boolean;
+  readonly ancestors?: Manifest["ancestors"];
   /** The client's TLS settings. Not needed for endpoints without TLS. */
   readonly tls?: ClientTls | undefined;
   /** Whether the endpoints belong to an etcd that the operator does not run. */
@@ -64,6 +66,7 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       clusterId: clusterId === "" ? undefined : clusterId,
       allowWithoutQuorum,
       isReplacedData: flags.replacedData,
+      ancestors: flags.ancestors,
       ...credentials,
       store: await open(),
       compression: flags.compression,
@@ -74,9 +77,8 @@ export function backupUpload(flags: BackupUploadFlags, environment: JobEnvironme
       throw external ? toExternalEtcdError(error) : error;
     });
     const sourceRevision = external ? await currentRevision(flags.endpoints, credentials) : undefined;
-    // Omit the encryption recipient (the public key). It can have two thousand characters, which is more than the space
-    // left in the termination message.
-    const { encryptedFor: _, ...reportedFields } = manifest;
+    // The termination message has no space for the ancestors, or for a public key of two thousand characters.
+    const { encryptedFor: _key, ancestors: _ancestors, ...reportedFields } = manifest;
     return {
       ok: true,
       command: "backup-upload",

@@ -1,4 +1,3 @@
-import { REVISION_BUMP } from "../types/restore/restored-marker.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import { prepareReplacement } from "./restore/prepare-replacement.ts";
 import { restoreFetch } from "./restore/restore-fetch.ts";
@@ -24,7 +23,7 @@ export interface RestoreFetchFlags extends StoreFlags {
    * beside it.
    */
   readonly replace?: boolean;
-  /** For an in-place restore, the highest revision that the operator has observed in the cluster. */
+  /** The highest revision that Kubernetes has recorded, if the revision jumps. */
   readonly highestObservedRevision?: number;
   readonly bumpRevision?: boolean;
 }
@@ -43,7 +42,10 @@ export function restoreFetchInPod(flags: RestoreFetchFlags, environment: JobEnvi
     const options = { open, key, sha256, keyFile, dataFolder: dataDir, clusterUid, member, dependencies };
     const outcome = await (flags.replace === true
       ? prepareReplacement(options, flags.highestObservedRevision)
-      : restoreFetch({ ...options, minRevisionBump: flags.bumpRevision ? REVISION_BUMP : 0 }));
+      : restoreFetch({
+          ...options,
+          seenRevision: flags.bumpRevision ? (flags.highestObservedRevision ?? 0) : undefined,
+        }));
     if (outcome.kind === "Owned") {
       dependencies.log(`the volume at ${dataDir} already belongs to a member: leaving it unchanged`);
       return { ok: true, command: "restore-fetch", outcome: "Owned" };

@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Option, type Command } from "commander";
 import type { BackupUploadFlags } from "../backup/backup-upload-command.ts";
-import { addSnapshotFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
+import { addSnapshotFlags, parseJson, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
 type ParsedFlags = Omit<BackupUploadFlags, "endpoints" | "peerPort" | "tls" | "user"> & {
@@ -26,7 +26,7 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .option(
       "--from-archive <json>",
       "rebuild the snapshot from the archive; takes an EtcdBackup's spec.fromArchive",
-      (text) => JSON.parse(text) as unknown,
+      parseJson,
     )
     .requiredOption("--backup <name>", "name of the EtcdBackup")
     .option("--backup-uid <uid>", "UID of the EtcdBackup, to distinguish it from an earlier one with the same name")
@@ -34,6 +34,7 @@ export function addBackupUploadCommand(program: Command, terminal: Terminal): vo
     .option("--cluster-id <hex>", "expected cluster ID of the members")
     .option("--alone", "take the snapshot even if the member has no quorum")
     .option("--replaced-data", "mark the snapshot, so that a search for the latest backup skips it")
+    .option("--ancestors <json>", "the clusters that this one descends from, for the manifest", parseJson)
     .option("--peer-port <port>", "peer port, on which the members report their version", "2380")
     .option("--tls-folder <dir>", "directory with ca.crt, tls.crt and tls.key, for https endpoints")
     .option("--tls-server-name <name>", "name that the members' certificates must have (default: the endpoint's host)")

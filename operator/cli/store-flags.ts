@@ -87,3 +87,8 @@ export async function runJobCommand<F extends StoreFlags>(
 function exitOnSigterm(): never {
   process.exit(EXIT_BY_SIGTERM);
 }
+
+/** Parses a flag whose value the operator has written as JSON. */
+export function parseJson(text: string): unknown {
+  return JSON.parse(text);
+}

@@ -31,6 +31,7 @@ import { unlessLastCopy } from "./cluster/storage/volume-deletion.ts";
 import { type ActiveMode, type Mode, modeOf } from "./cluster/mode.ts";
 import { beginRecovery } from "./cluster/seeding/begin-recovery.ts";
 import { beginRestore, supersedeReplacement } from "./cluster/seeding/begin-restore.ts";
+import { outrunSuccessor } from "./cluster/seeding/outrun-successor.ts";
 import { planSeeding } from "./cluster/seeding/plan-seeding.ts";
 import { regainQuorum, waitForQuorum } from "./cluster/membership/quorum-lost.ts";
 import { seedingOf } from "./cluster/seeding/seeding.ts";
@@ -104,6 +105,7 @@ function planMember(observation: Observation): Decision {
     blockOnClusterIdMismatch(observation) ??
     planAdmitClients(observation) ??
     finishAdoption(observation) ??
+    outrunSuccessor(observation) ??
     followPartner(observation) ??
     planHibernation(observation) ??
     disarmFormerAlarm(

@@ -11,7 +11,8 @@ export interface SavedData {
 
 /** Returns the lines with which a command ends: where the replaced data is, and the command that brings it back. */
 export function wayBack(session: Session, cluster: string, { backup, revision }: SavedData, into?: string): string {
-  const target = into === undefined ? "--in-place" : `--into ${into}`;
+  // A copy that is only read keeps its history, which shows the order of the writes.
+  const target = into === undefined ? "--in-place" : `--into ${into} --no-bump-revision`;
   const purpose = into === undefined ? "To bring it back" : "To read it in a new cluster";
   return [
     `The EtcdBackup ${backup} has the replaced data, up to revision ${String(revision)}. ${purpose}, run:`,

@@ -71,7 +71,7 @@ export const FETCH_CONTAINER = "fetch";
 /** The init container of a rehearsal that rebuilds the newest revision of the archive. */
 export const ARCHIVE_CONTAINER = "archive";
 
-/** The environment variable that passes `status.highestRevision` to a restore Job. */
+/** The environment variable that passes the highest revision that Kubernetes has recorded to a restore Job. */
 export const HIGHEST_REVISION_VARIABLE = "KVORUM_SEEN_REVISION";
 
 /** The environment variable that names a member's policy file. */
@@ -145,6 +145,8 @@ export const ANNOTATIONS = {
   authorityDigest: "kvorum.io/authority-digest",
   /** On a finished EtcdBackup: its result as JSON, so that a copy of the object still represents the same backup. */
   snapshot: "kvorum.io/snapshot",
+  /** On a schedule's EtcdBackup, with the value "true": its `deletionPolicy` means what it says. See `deletionPolicyOf`. */
+  exactPolicy: "kvorum.io/exact-deletion-policy",
   /** On an unscheduled EtcdBackup that a schedule created: the reason why its archive needed the backup. */
   takenFor: "kvorum.io/taken-for",
   /** The same reason as a code, by which the operator limits the rate of such backups. */

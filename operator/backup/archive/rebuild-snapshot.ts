@@ -9,7 +9,10 @@ import { requireFreeSpace } from "../job/require-free-space.ts";
 import { readSnapshotSummary } from "../snapshot/snapshot-summary.ts";
 import { spoolDatabase, type SpooledFile } from "../snapshot/spool.ts";
 import type { FetchedSnapshot } from "../snapshot/volume-snapshot.ts";
-import { readCatalogs, type Catalog } from "./catalog.ts";
+import { predecessors, soleDescendant, storedClusters } from "../operations/descent.ts";
+import { listBackups } from "../operations/list-backups.ts";
+import type { ObjectStore } from "../store/object-store.ts";
+import { backupPrefix, readCatalogs, type Catalog } from "./catalog.ts";
 import { mergedDatabase } from "./merged-database.ts";
 import { NewerRows } from "./newer-rows.ts";
 import { describeUnreadableFiles } from "./not-covered.ts";
@@ -88,11 +91,32 @@ async function findCatalogs(
   const { namespace = archivedCluster.namespace, clusterUID: clusterUid, clusterID } = target;
   const allCatalogs = await readCatalogs(store, { namespace, cluster: archivedCluster.cluster, clusterUid });
   const catalogs = allCatalogs.filter(({ timeline }) => timeline.clusterId === (clusterID ?? timeline.clusterId));
-  if (catalogs.length > 0) return catalogs;
+  const isNewest = (target.time ?? target.revision ?? clusterUid ?? clusterID) === undefined;
+  if (catalogs.length > 0)
+    return isNewest ? withoutPredecessors(store, { namespace, cluster: archivedCluster.cluster }, catalogs) : catalogs;
   const advice = "check the store and spec.fromArchive, and that an EtcdBackupSchedule had spec.archive";
   throw new JobError(
     "BackupNotFound",
     `${store.description} has no archive of ${namespace}/${archivedCluster.cluster}: ${advice}`,
+  );
+}
+
+/** Leaves out the archives of the clusters that the latest one descends from. A lost cluster may have only backups. */
+async function withoutPredecessors(
+  store: ObjectStore,
+  cluster: ArchivedCluster,
+  catalogs: readonly Catalog[],
+): Promise<readonly Catalog[]> {
+  const clusters = storedClusters(await listBackups(store, backupPrefix(cluster)));
+  const latest = soleDescendant(clusters, "fromArchive.clusterUID");
+  if (!latest) return catalogs;
+  const earlier = new Set([...predecessors(latest, clusters)].map(({ uid }) => uid));
+  if (catalogs.some(({ timeline }) => timeline.clusterUid === latest.uid))
+    return catalogs.filter(({ timeline }) => !earlier.has(timeline.clusterUid));
+  const archived = [...new Set(catalogs.map(({ timeline }) => timeline.clusterUid))].join(" or ");
+  throw new JobError(
+    "TargetNotCovered",
+    `the latest cluster, with UID ${latest.uid}, has no archive: restore its latest backup, or set fromArchive.clusterUID to ${archived}`,
   );
 }
 

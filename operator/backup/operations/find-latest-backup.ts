@@ -1,29 +1,24 @@
 import { FROM_ARCHIVE_FOLDER } from "../../types/backup/backup-layout.ts";
-import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
-import { parseRecoveryBackupName } from "../../types/backup/replaced-data.ts";
-import { finalBackupName } from "../../types/names.ts";
+import type { Manifest } from "../../types/backup/manifest.ts";
 import { JobError } from "../job/job-error.ts";
+import { isReplacedData, soleDescendant, storedClusters, type StoredCluster } from "./descent.ts";
 import { listBackups, usableManifest, skipCause, type ListedBackup } from "./list-backups.ts";
 import type { ObjectStore } from "../store/object-store.ts";
 
-/**
- * The maximum number of other clusters with the same name that are reported. To find any more, the user must list the
- * store.
- */
-const MAX_OTHER_CLUSTERS = 5;
+/** The maximum number of UIDs that an error lists. */
+const MAX_LISTED_UIDS = 5;
 
 /** The cluster whose backups are searched. */
 export interface BackedUpCluster {
   readonly namespace: string;
   readonly cluster: string;
-  /** If undefined, the search covers every cluster that has had this name. */
+  /** If undefined, one cluster must descend from all others that have had this name. */
   readonly clusterUid?: string | undefined;
 }
 
-/** The newest backup, and the UIDs of other clusters with the same name that also have backups in the store. */
+/** The result of a search. */
 export interface LatestBackup {
   readonly manifest: Manifest;
-  readonly others: readonly string[];
   /** One cause for each backup that was skipped, oldest first. */
   readonly skipped: readonly string[];
 }
@@ -43,22 +38,17 @@ export async function findLatestBackup(
   log: (line: string) => void,
 ): Promise<LatestBackup> {
   const backups = await listBackups(store, `${namespace}/${cluster}/`);
-  const readable = backups
-    .flatMap((backup) => {
-      const manifest = usableManifest(backup);
-      return manifest ? [{ ...backup, manifest }] : [];
-    })
-    .toSorted((a, b) => (isCompletedLater(a.manifest, b.manifest) ? -1 : 1));
-  const manifests = readable.map(({ manifest }) => manifest);
-  const replaced = readable.filter(({ manifest }) => isReplacedData(manifest, manifests));
-  const usable = readable.filter((backup) => !replaced.includes(backup) && !mayBeStale(backup.manifest));
-  const matchesCluster = ({ location }: ListedBackup): boolean =>
-    location.clusterUid === (clusterUid ?? location.clusterUid);
-  const latest = usable.find(matchesCluster);
+  const clusters = storedClusters(backups);
+  const isRequested = (uid: string): boolean => uid === (clusterUid ?? uid);
+  const requested = clusters.filter(({ uid }) => isRequested(uid));
+  const manifest = soleDescendant(requested, "source.latest.clusterUID")?.latest;
+  const latest = backups.find(({ key }) => key === manifest?.key);
   const skipped = backups
     .filter(
       (backup) =>
-        !usableManifest(backup) && matchesCluster(backup) && backup.location.clusterUid !== FROM_ARCHIVE_FOLDER,
+        !usableManifest(backup) &&
+        isRequested(backup.location.clusterUid) &&
+        backup.location.clusterUid !== FROM_ARCHIVE_FOLDER,
     )
     .toSorted((a, b) => storedMs(a) - storedMs(b));
   for (const backup of skipped) log(`skipped: ${skipCause(backup)}`);
@@ -67,10 +57,8 @@ export async function findLatestBackup(
     (backup) => backup.content && (!latest || storedMs(backup) >= storedMs(latest)),
   );
   if (newerUnreadable) throw unreadableBackupError(newerUnreadable, latest);
-  const uids = [...new Set(usable.map(({ location }) => location.clusterUid))];
-  if (!latest) throw noBackupError(store, { namespace, cluster, clusterUid }, uids, replaced.find(matchesCluster));
-  const others = uids.filter((uid) => uid !== latest.manifest.clusterUID).slice(0, MAX_OTHER_CLUSTERS);
-  return { manifest: latest.manifest, others, skipped: skipped.map(skipCause) };
+  if (!manifest) throw noBackupError(store, { namespace, cluster, clusterUid }, clusters, requested);
+  return { manifest, skipped: skipped.map(skipCause) };
 }
 
 /**
@@ -89,48 +77,22 @@ function unreadableBackupError(newest: ListedBackup, older: ListedBackup | undef
   return new JobError(code, `the latest backup cannot be read: ${skipCause(newest)}${advice}`);
 }
 
-/**
- * Checks whether a backup was read from a volume that may lack recent writes. The final backup of a deleted cluster is
- * also read from a volume, but that volume holds every acknowledged write unless `logTrouble` reports a problem with
- * its log.
- */
-function mayBeStale({ endpoint, backupName, clusterName, clusterUID, logTrouble }: Manifest): boolean {
-  const isFinal = backupName === finalBackupName(clusterName, clusterUID) && logTrouble === undefined;
-  return endpoint.startsWith(VOLUME_SCHEME) && !isFinal;
-}
-
-/**
- * Checks whether a restore, a recovery or a rejoin has replaced a snapshot's data. A recovery's manifest may lack the
- * mark, and a failover's first backup of the new cluster has the same kind of name. That one has the ordinal 0, is alone
- * with its ID, and is the first of its cluster. A recovery's backup that looks the same has the data that the recovery kept.
- */
-function isReplacedData(manifest: Manifest, all: readonly Manifest[]): boolean {
-  if (manifest.replacedData) return true;
-  const name = parseRecoveryBackupName(manifest.clusterName, manifest.backupName);
-  if (!name) return false;
-  const isRelated = (other: Manifest): boolean =>
-    parseRecoveryBackupName(other.clusterName, other.backupName)?.recoveryId === name.recoveryId ||
-    (other.clusterID === manifest.clusterID && isCompletedLater(manifest, other));
-  return name.ordinal > 0 || all.some((other) => other !== manifest && isRelated(other));
-}
-
-/** Checks whether `left` was completed after `right`. Keys break ties, so that every search finds the same backup. */
-function isCompletedLater(left: Manifest, right: Manifest): boolean {
-  const differenceMs = Date.parse(left.completedAt) - Date.parse(right.completedAt);
-  return differenceMs > 0 || (differenceMs === 0 && left.key > right.key);
-}
-
 function noBackupError(
   { description }: ObjectStore,
   { namespace, cluster, clusterUid }: BackedUpCluster,
-  uids: readonly string[],
-  replaced: ListedBackup | undefined,
+  clusters: readonly StoredCluster[],
+  requested: readonly StoredCluster[],
 ): JobError {
+  const uids = clusters.filter(({ latest }) => latest).map(({ uid }) => uid);
+  const replaced = requested
+    .flatMap(({ manifests }) => manifests.filter((manifest) => isReplacedData(manifest, manifests)))
+    .toSorted((a, b) => Date.parse(a.completedAt) - Date.parse(b.completedAt))
+    .at(-1);
   const uidSuffix = clusterUid === undefined ? "" : ` with UID ${clusterUid}`;
   const remedy =
     uids.length === 0
       ? "check namespace, clusterName and the store"
-      : `backups exist for the UIDs ${uids.slice(0, MAX_OTHER_CLUSTERS).join(", ")}: correct clusterUID, or omit it`;
+      : `backups exist for the UIDs ${uids.slice(0, MAX_LISTED_UIDS).join(", ")}: correct clusterUID, or omit it`;
   const message = `no backup of EtcdCluster ${cluster} in namespace ${namespace}${uidSuffix} was found in ${description}`;
   const byKey =
     replaced &&

@@ -46,6 +46,7 @@ export interface TakeBackupOptions {
   readonly allowWithoutQuorum?: boolean;
   /** Whether a restore, a recovery or a rejoin replaces this data. */
   readonly isReplacedData?: boolean | undefined;
+  readonly ancestors?: Manifest["ancestors"];
   /** The TLS settings for members that serve clients over TLS. */
   readonly tls?: ClientTls;
   readonly user?: UserLogin;
@@ -109,6 +110,7 @@ export async function takeBackup(options: TakeBackupOptions): Promise<Manifest> 
     const manifest: Manifest = {
       ...buildManifest({ location, backupUid, key, source, checked, encryptedFor, parts, times }),
       ...(options.isReplacedData === true && { replacedData: true }),
+      ...(options.ancestors && { ancestors: options.ancestors }),
     };
     await store.put(manifestKey(key), bytesSource(new TextEncoder().encode(formatManifest(manifest))));
     dependencies.log(`stored and read back: ${key}`);

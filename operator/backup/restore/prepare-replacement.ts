@@ -3,7 +3,6 @@ import { openDiskStore } from "../../../server/host/store/open-store.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { finishReplacement, newDataFolder } from "../../../server/data-dir/restore/replacement.ts";
 import { readVolume } from "../../../server/data-dir/permits/volume-files.ts";
-import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";
 import { findLastRevision } from "./find-last-revision.ts";
 import { restoreFetch, type RestoreFetchOptions, type RestoreOutcome } from "./restore-fetch.ts";
 import { RestoreVolume } from "./restore-volume.ts";
@@ -31,10 +30,10 @@ export async function prepareReplacement(options: RestoreFetchOptions, highestRe
     const marker = await new RestoreVolume(dependencies.disk, candidateFolder).findMarker(clusterUid, key);
     if (marker) return { kind: "Restored", marker };
   }
-  const aboveRevision = Math.max(await readExistingRevision(options), highestRevision) + REVISION_BUMP;
+  const seenRevision = Math.max(await readExistingRevision(options), highestRevision);
   // Discard any complete or partial data that another restore left in the staging folder.
   await dependencies.disk.remove(stagingFolder);
-  return restoreFetch({ ...options, dataFolder: stagingFolder, aboveRevision, minRevisionBump: REVISION_BUMP });
+  return restoreFetch({ ...options, dataFolder: stagingFolder, seenRevision });
 }
 
 /** Returns the newest revision of the existing data, which clients may have seen, or 0 if there is no data. */

@@ -4,12 +4,13 @@ import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
 import { dataFolder } from "../../../server/data-dir/data-folder.ts";
 import { restoreSnapshot } from "../../../server/data-dir/restore/restore-snapshot.ts";
 import { restoreSpaceBytes } from "../../types/restore/restore-space.ts";
-import type { RestoredMarker } from "../../types/restore/restored-marker.ts";
+import { REVISION_BUMP, type RestoredMarker } from "../../types/restore/restored-marker.ts";
 import { corruptSnapshotError, type CheckedSnapshot, type ExpectedSnapshot } from "../snapshot/check-snapshot.ts";
 import { fetchStoredSnapshot } from "../snapshot/fetch-stored-snapshot.ts";
 import { JobError } from "../job/job-error.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
 import type { ObjectStore, StoredObject } from "../store/object-store.ts";
+import { readHighestRevision } from "./highest-revision.ts";
 import { RestoreVolume } from "./restore-volume.ts";
 import { readStoredManifest } from "../operations/stored-manifest.ts";
 import { wrongBackupError, expectationsFromManifest, backupNotFoundError } from "../operations/verify-backup.ts";
@@ -30,10 +31,11 @@ export interface RestoreFetchOptions {
   readonly clusterUid: string;
   /** The only initial member of the new cluster. The others join it. */
   readonly member: { readonly name: string; readonly peerUrl: string };
-  /** The new cluster's revisions begin above this one. If undefined, they continue from the snapshot's revision. */
-  readonly aboveRevision?: number;
-  /** The minimum amount that is added to the snapshot's revision. */
-  readonly minRevisionBump?: number;
+  /**
+   * The highest revision that clients may have seen, as far as the caller knows. The new cluster starts `REVISION_BUMP`
+   * above it, the snapshot and the store. If undefined, it continues from the snapshot's revision.
+   */
+  readonly seenRevision?: number | undefined;
   readonly dependencies: JobDependencies;
 }
 
@@ -58,10 +60,15 @@ export async function restoreFetch(options: RestoreFetchOptions): Promise<Restor
   if (!object) throw backupNotFoundError(store, key);
   const expected = await readExpectedSnapshot(store, options);
   await checkSpace(options, expected.uncompressedBytes ?? object.size);
+  const { seenRevision } = options;
+  const restore =
+    seenRevision === undefined
+      ? options
+      : { ...options, seenRevision: Math.max(seenRevision, await readHighestRevision(store, key)) };
   await volume.begin();
   try {
-    const checked = await fetchAndRestore(store, options, object, expected);
-    const marker = buildMarker(options, expected.name, checked);
+    const checked = await fetchAndRestore(store, restore, object, expected);
+    const marker = buildMarker(restore, expected.name, checked);
     await volume.finish(marker);
     dependencies.log(`restored revision ${String(marker.revision)} from ${key}`);
     return { kind: "Restored", marker };
@@ -133,11 +140,8 @@ async function fetchAndRestore(
   return checked;
 }
 
-function revisionBump(
-  { aboveRevision = 0, minRevisionBump = 0 }: RestoreFetchOptions,
-  { summary }: CheckedSnapshot,
-): number {
-  return Math.max(minRevisionBump, aboveRevision - summary.revision);
+function revisionBump({ seenRevision }: RestoreFetchOptions, { summary }: CheckedSnapshot): number {
+  return seenRevision === undefined ? 0 : Math.max(0, seenRevision - summary.revision) + REVISION_BUMP;
 }
 
 function buildMarker(

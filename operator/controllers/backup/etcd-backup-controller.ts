@@ -14,9 +14,11 @@ import {
   storedStatus,
 } from "../../plan/backup/backup-status.ts";
 import { backupStep, type BackupStep } from "../../plan/backup/backup-step.ts";
+import { deletionPolicyOf, hasExactPolicy } from "../../types/backup/deletion-policy.ts";
 import type { EtcdBackup, EtcdBackupStatus } from "../../types/backup/etcd-backup.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import { hasReplacedData } from "../../types/backup/replaced-data.ts";
+import { ancestorsOf } from "../../types/cluster/ancestors.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import { isUnreadableReason } from "../../types/jobs/job-error-code.ts";
@@ -24,6 +26,7 @@ import { backupJobName, FINALIZERS, ANNOTATIONS } from "../../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeBackup } from "./backup-observation.ts";
 import { removeBackup } from "./backup-removal.ts";
+import { setDeletionPolicy } from "./set-deletion-policy.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { isRefusal } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
@@ -48,8 +51,10 @@ export class EtcdBackupController {
     const cached = informers.backups.get(key);
     if (!cached) return undefined;
     if (cached.metadata.deletionTimestamp !== undefined) return removeBackup(this.#dependencies, cached);
-    const finalizer = { name: FINALIZERS.backup, isDesired: cached.spec.deletionPolicy === "Delete" };
-    const backup = await this.#annotate(await setFinalizer(client, backupKind, cached, finalizer, informers.backups));
+    const policy = deletionPolicyOf(cached);
+    const exact = hasExactPolicy(cached) ? cached : await setDeletionPolicy(this.#dependencies, cached, policy);
+    const finalizer = { name: FINALIZERS.backup, isDesired: policy !== "Retain" };
+    const backup = await this.#annotate(await setFinalizer(client, backupKind, exact, finalizer, informers.backups));
     return this.#execute(backup, backupStep(await observeBackup(this.#dependencies, backup)));
   }
 
@@ -131,7 +136,7 @@ export class EtcdBackupController {
     }: Extract<BackupStep, { readonly kind: "CreateJob" }>,
   ): Promise<WorkResult | undefined> {
     const { name, namespace, uid: backupUid } = backup.metadata;
-    const { schedules, backups } = this.#dependencies.informers;
+    const { schedules, backups, clusters } = this.#dependencies.informers;
     const isInNamespace = ({ metadata }: EtcdBackup | EtcdBackupSchedule): boolean => metadata.namespace === namespace;
     const fromArchive =
       backup.spec.fromArchive &&
@@ -139,6 +144,8 @@ export class EtcdBackupController {
         schedules: schedules.list().filter(isInNamespace),
         backups: backups.list().filter(isInNamespace),
       });
+    const cluster = clusters.get(keyText({ namespace, name: backup.spec.clusterRef.name }));
+    const ancestors = cluster?.metadata.uid === clusterUid ? ancestorsOf(cluster) : undefined;
     try {
       const endpoint = endpoints.join(",");
       const task = {
@@ -151,6 +158,7 @@ export class EtcdBackupController {
         clusterId,
         allowWithoutQuorum,
         isReplacedData: hasReplacedData(backup),
+        ...(ancestors && { ancestors }),
         ...(claim !== undefined && { claim }),
         ...(fromArchive && { fromArchive }),
       } as const;

@@ -15,6 +15,7 @@ import { expiredBackups } from "../../plan/backup/retention.ts";
 import { scheduleStatus } from "../../plan/backup/schedule-status.ts";
 import { unscheduledBackup, scheduledBackup, type RequestedBackup } from "../../resources/backup/requested-backup.ts";
 import { isTrue } from "../../types/condition.ts";
+import { deletionPolicyOf } from "../../types/backup/deletion-policy.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
@@ -23,6 +24,7 @@ import { writeStatus } from "../write-status.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule, withStartedWork } from "./schedule-observation.ts";
+import { setDeletionPolicy } from "./set-deletion-policy.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 import { createObject } from "../write-object.ts";
 
@@ -113,7 +115,9 @@ export class EtcdBackupScheduleController {
       const backup = byName.get(name);
       if (!backup) continue;
       await failpoint("before-delete-backup");
-      await deleteObject(client, backupKind, backup, "unchanged");
+      const isSnapshotDue = deletionPolicyOf(backup) === "Expire";
+      const expired = isSnapshotDue ? await setDeletionPolicy(this.#dependencies, backup, "Delete") : backup;
+      await deleteObject(client, backupKind, expired, isSnapshotDue ? "same-object" : "unchanged");
       this.#emit(schedule, "BackupDeleted", `deleted ${name} because it exceeds spec.retention`);
     }
   }

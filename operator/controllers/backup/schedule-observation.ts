@@ -1,6 +1,6 @@
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import { scheduleCursorMs } from "../../plan/backup/backup-schedule.ts";
-import { finishedBackup, backupOutcome } from "../../plan/backup/finished-backup.ts";
+import { finishedBackup, backupOutcome, backupStanding } from "../../plan/backup/finished-backup.ts";
 import type { ScheduleTimes, ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
@@ -28,6 +28,8 @@ export function observeSchedule(dependencies: ControllerDependencies, schedule: 
   const rehearsedBackupNames = [backupInRehearsal, status?.lastRehearsal?.backup];
   const storesInUse = storesUsedByRebuilds(dependencies, schedule);
   const snapshotKeysInUse = snapshotsInUse(dependencies, backups);
+  const cluster = informers.clusters.get(keyText({ ...schedule.metadata, name: spec.clusterRef.name }));
+  const standingOf = backupStanding(schedule, cluster, backups);
   return {
     nowMs,
     schedule,
@@ -35,17 +37,12 @@ export function observeSchedule(dependencies: ControllerDependencies, schedule: 
     isImmediate,
     timesWithBackupMs: backups.flatMap(scheduledForMs),
     active: activeNames(backups),
-    finishedBackups: backups
-      .flatMap(
-        (backup) =>
-          finishedBackup(
-            backup,
-            storesInUse.has(backup.spec.storeRef.name) || isInUse(dependencies, backup, snapshotKeysInUse),
-          ) ?? [],
-      )
-      .map((finished) =>
-        rehearsedBackupNames.includes(finished.name) ? { ...finished, isRehearsed: true } : finished,
-      ),
+    finishedBackups: backups.flatMap((backup) => {
+      const isRead = storesInUse.has(backup.spec.storeRef.name) || isInUse(dependencies, backup, snapshotKeysInUse);
+      const finished = finishedBackup(backup, isRead);
+      const isRehearsed = rehearsedBackupNames.includes(backup.metadata.name);
+      return finished ? [{ ...finished, ...standingOf(backup), ...(isRehearsed && { isRehearsed }) }] : [];
+    }),
     backups,
     obstacle: findObstacle(dependencies, schedule),
   };

@@ -1,3 +1,4 @@
+import { deletionPolicyOf } from "../../types/backup/deletion-policy.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import { ownsKey, sharesSnapshot } from "./backup-record.ts";
@@ -53,7 +54,7 @@ export function deletionStep(observation: DeletionObservation): DeletionStep {
   const { backup, nowMs } = observation;
   const { finalizers = [], deletionTimestamp = "" } = backup.metadata;
   if (!finalizers.includes(FINALIZERS.backup)) return { kind: "None" };
-  if (backup.spec.deletionPolicy === "Retain" || backup.status?.key === undefined) return { kind: "Release" };
+  if (deletionPolicyOf(backup) !== "Delete" || backup.status?.key === undefined) return { kind: "Release" };
   if (observation.isOrphaning === true) return { kind: "Release" };
   if (sharesSnapshot(backup))
     return { kind: "Release", leftBehind: "this is a copy, and the original may still need it" };

@@ -2,7 +2,7 @@ import { durationMs } from "../../types/schema/duration.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { scheduleDecision, type ScheduleDecision } from "./backup-schedule.ts";
-import { nextExpiryMs, type FinishedBackup } from "./retention.ts";
+import { nextExpiryMs, type FinishedBackup, type Retention } from "./retention.ts";
 
 /** The longest delay between reconciles. Timers have a limited range, and a schedule may not be due for a month. */
 const MAX_REQUEUE_MS = 3_600_000;
@@ -67,9 +67,9 @@ export function scheduleRequeueDelayMs({ nowMs, schedule, times, finishedBackups
 }
 
 /** Returns the limits of a schedule's retention policy, or undefined if all backups are kept. */
-export function retentionPolicy({ spec }: EtcdBackupSchedule): { keepLast?: number; maxAgeMs?: number } | undefined {
+export function retentionPolicy({ spec }: EtcdBackupSchedule): Retention | undefined {
   if (!spec.retention) return undefined;
   const { keepLast, maxAge } = spec.retention;
   const maxAgeMs = maxAge === undefined ? undefined : durationMs(maxAge);
-  return { ...(keepLast !== undefined && { keepLast }), ...(maxAgeMs !== undefined && { maxAgeMs }) };
+  return { keepLast, maxAgeMs, archiveKeepMs: spec.archive && durationMs(spec.archive.keep) };
 }

@@ -36,7 +36,7 @@ const NOT_RESTORABLE_REASONS: ReadonlySet<string> = new Set([
 
 const REMEDIES: Readonly<Record<string, string>> = {
   OOMKilled: "Raise the memory limit in the cluster's spec.resources, or in the store's spec.jobs.resources",
-  Damaged: "Delete that EtcdBackup, and check the store",
+  Damaged: "Set the deletionPolicy of that EtcdBackup to Delete, delete it, and check the store",
   ArchiveBroken: "Find out what changed the store. The next backup starts a new window",
 };
 
@@ -70,11 +70,12 @@ export function isRehearsalDue({ schedule, nowMs }: ObservedSchedule): boolean {
 
 /**
  * Chooses the backup to rehearse, alternating between the newest and the oldest. A backup whose rehearsal did not pass
- * is chosen again, so that the success of another backup cannot hide the failure.
+ * is chosen again, so that the success of another backup cannot hide the failure. A lost cluster's backups prove
+ * nothing about the current one.
  */
 export function backupToRehearse({ schedule, finishedBackups, backups }: ObservedSchedule): EtcdBackup | undefined {
   const names = finishedBackups
-    .filter(({ outcome }) => outcome !== "Failed")
+    .filter(({ outcome, isOfLostCluster }) => outcome !== "Failed" && isOfLostCluster !== true)
     .toSorted((a, b) => a.endedMs - b.endedMs)
     .map(({ name }) => name);
   const last = schedule.status?.rehearsal?.backup ?? "";

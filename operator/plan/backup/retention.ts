@@ -12,12 +12,24 @@ export interface FinishedBackup {
   readonly isInUse: boolean;
   /** Whether a rehearsal (a test restore) is reading the backup, or the backup was the last to pass a rehearsal. */
   readonly isRehearsed?: boolean;
+  /** Whether the cluster is gone, or has been created again without this backup's data or volumes. */
+  readonly isOfLostCluster?: boolean;
+  /** Set if the archive can start from the backup. `OutOfTurn` means that it has asked for it, as after a gap. */
+  readonly archiveBase?: "Scheduled" | "OutOfTurn";
 }
+
+/**
+ * The number of periods in `archive.keep`, each of which keeps one backup. The archive reaches up to one period further
+ * back than it must.
+ */
+const ARCHIVE_PERIODS = 7;
 
 /** A schedule's retention policy. A backup that exceeds either limit is deleted. */
 export interface Retention {
   readonly keepLast?: number | undefined;
   readonly maxAgeMs?: number | undefined;
+  /** How far back the schedule's archive must reach. */
+  readonly archiveKeepMs?: number | undefined;
 }
 
 /**
@@ -27,6 +39,7 @@ export interface Retention {
  * backups, so that failures never displace a restorable backup. These backups are kept regardless of the limits:
  * - A backup that is in use or has `isRehearsed` set.
  * - The newest verified backup of each incarnation, or its newest successful backup if none is verified.
+ * - The successful backups of a lost cluster, and those that the archive needs.
  */
 export function expiredBackups(
   backups: readonly FinishedBackup[],
@@ -44,17 +57,40 @@ function expiredInIncarnation(
   nowMs: number,
 ): readonly FinishedBackup[] {
   const protectedBackup = findProtectedBackup(ordered);
+  const bases = archiveBases(ordered, retention, nowMs);
   const exceedsLimit = (backup: FinishedBackup, rank: number): boolean =>
     rank >= (retention.keepLast ?? Infinity) || nowMs - backup.endedMs >= (retention.maxAgeMs ?? Infinity);
   return [ordered.filter(isSuccessful), ordered.filter((backup) => !isSuccessful(backup))]
     .flatMap((group) => group.filter(exceedsLimit))
-    .filter((backup) => backup !== protectedBackup && !backup.isInUse && backup.isRehearsed !== true);
+    .filter((backup) => backup !== protectedBackup && !backup.isInUse && backup.isRehearsed !== true)
+    .filter((backup) => !bases.has(backup) && !(backup.isOfLostCluster === true && isSuccessful(backup)));
+}
+
+/**
+ * Returns the backups of one incarnation without which the archive would not reach back `archiveKeepMs`: the newest one
+ * before that span, and those in it that start a window. The first of each period stays too, to succeed the former.
+ */
+function archiveBases(
+  ordered: readonly FinishedBackup[],
+  { archiveKeepMs }: Retention,
+  nowMs: number,
+): ReadonlySet<FinishedBackup> {
+  if (archiveKeepMs === undefined) return new Set();
+  const bases = ordered.filter((backup) => backup.archiveBase !== undefined && isSuccessful(backup));
+  const recent = bases.filter(({ endedMs }) => nowMs - endedMs <= archiveKeepMs);
+  if (recent.length === 0) return new Set();
+  const periods = Map.groupBy(recent, ({ endedMs }) => Math.floor((endedMs * ARCHIVE_PERIODS) / archiveKeepMs));
+  return new Set([
+    ...bases.slice(recent.length, recent.length + 1),
+    ...recent.filter(({ archiveBase }) => archiveBase === "OutOfTurn"),
+    ...[...periods.values()].flatMap((period) => period.slice(-1)),
+  ]);
 }
 
 /** A backup that is retained although it is not among the newest successful ones within the limits. */
 export interface RetainedBackup {
   readonly name: string;
-  readonly reason: "Restoring" | "LastVerified" | "EarlierData" | "Failed" | "Rehearsed";
+  readonly reason: "Restoring" | "LastVerified" | "EarlierData" | "Failed" | "Rehearsed" | "Archive";
 }
 
 /**
@@ -70,11 +106,15 @@ export function retainedExceptions(
   const successes = remaining.filter(isSuccessful);
   const { keepLast = Infinity, maxAgeMs = Infinity } = retention;
   const expected = new Set(successes.slice(0, keepLast).filter(({ endedMs }) => nowMs - endedMs < maxAgeMs));
+  const lastVerified = findProtectedBackup(
+    successes.filter((backup) => backup.incarnation === successes[0]?.incarnation),
+  );
   const reasonFor = (backup: FinishedBackup): RetainedBackup["reason"] => {
     if (backup.isInUse) return "Restoring";
     if (!isSuccessful(backup)) return "Failed";
     if (backup.isRehearsed === true) return "Rehearsed";
-    return backup.incarnation === successes[0]?.incarnation ? "LastVerified" : "EarlierData";
+    if (backup.isOfLostCluster === true || backup.incarnation !== successes[0]?.incarnation) return "EarlierData";
+    return backup === lastVerified ? "LastVerified" : "Archive";
   };
   return remaining
     .filter((backup) => !expected.has(backup))

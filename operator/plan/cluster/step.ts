@@ -118,6 +118,8 @@ export interface BeginReplacement {
   readonly volumes: readonly number[];
   /** In a failover in place: what becomes of each volume. */
   readonly promotion?: Promotion;
+  /** Whether `spec.ignoreSuccessor` requests the promotion, and not `spec.recovery`. */
+  readonly isOverride?: true;
 }
 
 /** Ask a waiting pod to build a new cluster beside the data of this member of a standby. That data stays unchanged. */

@@ -1,7 +1,6 @@
 import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { podName, restoreJobName } from "../../types/names.ts";
-import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";
 import { truncateMessage } from "../backup/status-message.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";
 import { nodeWaitFailure } from "./blocked-restore.ts";
@@ -52,9 +51,9 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
  */
 function knownRevision({ restore, cluster, fetch }: RestoreObservation): number | undefined {
   const isBootstrapped = cluster?.status?.clusterID !== undefined || fetch.kind === "Restored";
-  // After an in-place restore, revisions continue above those of the former data.
-  const revision = isBootstrapped && !restore.spec.inPlace ? restore.status?.snapshot?.revision : undefined;
-  return revision !== undefined && restore.spec.bumpRevision ? revision + REVISION_BUMP : revision;
+  // Only the Job knows how far the revision has jumped.
+  const { inPlace, bumpRevision } = restore.spec;
+  return isBootstrapped && !inPlace && bumpRevision === false ? restore.status?.snapshot?.revision : undefined;
 }
 
 /** Tracks the restore until the seed, which is the cluster's first member, has bootstrapped the cluster. */

@@ -94,7 +94,7 @@ function resolveLatest(
   }
 }
 
-function describeFoundBackup({ key, revision, completedAt, others, archivedRevision, skipped }: FoundBackup): string {
+function describeFoundBackup({ key, revision, completedAt, archivedRevision, skipped }: FoundBackup): string {
   const archiveNote =
     archivedRevision === undefined
       ? ""
@@ -102,9 +102,7 @@ function describeFoundBackup({ key, revision, completedAt, others, archivedRevis
   const skippedNote = skipped
     ? `; skipped backups: ${String(skipped.count)} (the newest because ${skipped.cause})`
     : "";
-  const newest = `the latest backup is ${key} with revision ${String(revision)}, completed at ${completedAt}${archiveNote}${skippedNote}`;
-  if (others.length === 0) return newest;
-  return `${newest}; other clusters with the same name also have backups: to restore one of them, set source.latest.clusterUID to ${others.join(" or ")}`;
+  return `the latest backup is ${key} with revision ${String(revision)}, completed at ${completedAt}${archiveNote}${skippedNote}`;
 }
 
 function resolveBackup(restore: EtcdRestore, backup: EtcdBackup, objects: RestoreSourceObjects): ResolvedSource {

@@ -13,7 +13,7 @@ import { PluginError } from "../plugin-error.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { backupProgress } from "./backup.ts";
-import { RESTORE_NAME_MAX, restoreProgress } from "./restore.ts";
+import { NO_BUMP_HELP, RESTORE_NAME_MAX, restoreProgress } from "./restore.ts";
 
 const SOURCE_SUFFIX = "-source";
 const TLS_FLAGS_ADVICE =
@@ -30,6 +30,7 @@ interface Flags extends ChangeFlags {
   readonly store?: string;
   readonly size?: string;
   readonly tlsMode?: string;
+  readonly bumpRevision: boolean;
 }
 
 /** Registers `kubectl kvorum import CLUSTER`. */
@@ -54,6 +55,7 @@ export function addImport(program: Command, open: OpenSession): void {
     .option("--password-key <key>", "the key of the password in that Secret (default: password)")
     .option("--store <name>", "the EtcdBackupStore that keeps the snapshot (default: the only one)")
     .option("--size <quantity>", "the volume size of the new cluster")
+    .option("--no-bump-revision", NO_BUMP_HELP)
     .option(
       "--client-namespaces <names>",
       "the other namespaces whose pods may connect to the new cluster, comma-separated, or '*' for all",
@@ -139,7 +141,12 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
     {
       kind: restoreKind,
       metadata: restoreKey,
-      spec: { clusterName: name, template, source: { backupRef: { name: backupKey.name } } },
+      spec: {
+        clusterName: name,
+        template,
+        source: { backupRef: { name: backupKey.name } },
+        ...(!flags.bumpRevision && { bumpRevision: false }),
+      },
     },
   ];
   await makeChange(session, flags, {

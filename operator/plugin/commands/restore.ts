@@ -1,7 +1,9 @@
 import { Option, type Command } from "commander";
 import { isFault } from "../../kube/kube-error.ts";
 import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
+import { parseSnapshotKey } from "../../types/backup/backup-layout.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import { ancestorsOf } from "../../types/cluster/ancestors.ts";
 import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { findCondition } from "../../types/condition.ts";
@@ -20,6 +22,7 @@ import type { OpenSession, Session } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 
 export const RESTORE_NAME_MAX = 63;
+export const NO_BUMP_HELP = "start the new cluster at the snapshot's revision, and keep its history";
 const RESTORED_SUFFIX = "-restored";
 /** The operator's messages refer to fields of the objects, and this command sets those fields from its flags. */
 const SOURCE_FLAGS_ADVICE =
@@ -39,7 +42,7 @@ interface Flags extends ChangeFlags {
   readonly replacedStore?: string;
   readonly discardWrites?: true;
   readonly size?: string;
-  readonly bumpRevision?: true;
+  readonly bumpRevision?: boolean;
 }
 
 /** Registers `kubectl kvorum restore CLUSTER`. */
@@ -69,10 +72,8 @@ export function addRestore(program: Command, open: OpenSession): void {
     .option("--source-cluster-id <hex>", "with --to, the cluster ID, if the cluster has had several")
     .option("--into <name>", `the name of the new cluster (default: CLUSTER${RESTORED_SUFFIX})`)
     .option("--size <quantity>", "the volume size of the new cluster (default: that of the original)")
-    .option(
-      "--bump-revision",
-      "make the original's clients list again when they use the new cluster; --in-place always does",
-    )
+    .option("--bump-revision", "make the revision jump, so that the original's clients list again (default)")
+    .option("--no-bump-revision", NO_BUMP_HELP)
     .addOption(new Option("--in-place", "replace the cluster's current data").conflicts(["into", "size"]))
     .option("--replaced-store <name>", "with --in-place, the store that saves the current data (default: the backup's)")
     .addOption(
@@ -86,6 +87,8 @@ export function addRestore(program: Command, open: OpenSession): void {
 async function restore(session: Session, name: string, flags: Flags): Promise<void> {
   if (flags.sourceClusterId !== undefined && !flags.to)
     throw new PluginError("--source-cluster-id chooses a part of the archive: add --to, or remove it");
+  if (flags.inPlace && flags.bumpRevision === false)
+    throw new PluginError("the revision always jumps in a restore in place: remove --no-bump-revision or --in-place");
   const replacedData = await replacedDataField(session, name, flags);
   const inPlaceCluster = flags.inPlace && (await session.cluster(name));
   if (inPlaceCluster) {
@@ -100,7 +103,7 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
     : {
         clusterName: await chooseClusterName(session, name, flags.into),
         template: restoreTemplate(original && forThisNamespace(session, original), backup, flags.size),
-        ...(flags.bumpRevision && { bumpRevision: true }),
+        ...(flags.bumpRevision !== undefined && { bumpRevision: flags.bumpRevision }),
       };
   const metadata = session.key(timestampedName(target.clusterName, RESTORE_NAME_MAX));
   const object = { apiVersion: API_VERSION, kind: restoreKind.kind, metadata, spec: { ...target, source } };
@@ -109,7 +112,7 @@ async function restore(session: Session, name: string, flags: Flags): Promise<vo
     writes: [...writes, { kind: restoreKind, object }],
     ...(inPlaceCluster && {
       dataLossWarning: [
-        describeReplacement(inPlaceCluster, flags.to ?? backup),
+        describeReplacement(inPlaceCluster, flags.to ?? backup, flags.backup !== undefined),
         flags.discardWrites
           ? "No snapshot is taken of the current data, so it is lost."
           : `The current data is first saved in the EtcdBackupStore ${flags.replacedStore ?? store}, so you can bring it back.`,
@@ -174,28 +177,35 @@ async function hasSearchFailed(session: Session, { spec: { source }, status }: E
     ({ metadata }) => metadata.name === source.backupRef?.name,
   );
   const reason = findCondition((source.latest ? status : backup?.status)?.conditions, "Failed")?.reason;
-  return reason === "BackupNotFound" || reason === "TargetNotCovered";
+  return reason === "BackupNotFound" || reason === "TargetNotCovered" || reason === "SeveralClusters";
 }
 
 /**
  * Returns the EtcdRestore's source, and any objects to create for it. For a point in time, an EtcdBackup first rebuilds
  * a snapshot from the archive of the cluster's changes. The EtcdRestore waits for that backup.
+ *
+ * The newest EtcdBackup only names the store. A lost cluster may have no EtcdBackups left, so the operator searches.
  */
 async function buildRestoreSource(
   session: Session,
   cluster: string,
-  { to, store, sourceNamespace: namespace, sourceUid: clusterUID, sourceClusterId: clusterID }: Flags,
+  { to, store, backup: named, sourceNamespace: namespace, sourceUid: clusterUID, sourceClusterId: clusterID }: Flags,
   backup: EtcdBackup | undefined,
 ): Promise<{ readonly source: object; readonly store: string; readonly writes: readonly Write[] }> {
-  if (backup && !to)
+  if (backup && named !== undefined)
     return { source: { backupRef: { name: backup.metadata.name } }, store: backup.spec.storeRef.name, writes: [] };
-  const storeRef = { name: await chooseStore(session, cluster, store) };
-  if (!to)
-    return {
-      source: { latest: { storeRef, clusterName: cluster, namespace, clusterUID } },
-      store: storeRef.name,
-      writes: [],
+  const storeRef = { name: backup && !to ? backup.spec.storeRef.name : await chooseStore(session, cluster, store) };
+  if (!to) {
+    // A copy of an EtcdBackup may come from another namespace.
+    const stored = parseSnapshotKey(backup?.status?.key ?? "")?.namespace ?? session.namespace;
+    const latest = {
+      storeRef,
+      clusterName: cluster,
+      namespace: stored === session.namespace ? namespace : stored,
+      clusterUID,
     };
+    return { source: { latest }, store: storeRef.name, writes: [] };
+  }
   const metadata = session.key(timestampedName(`${cluster}-rebuilt`, BACKUP_NAME_MAX));
   const spec = { clusterRef: { name: cluster }, storeRef, fromArchive: { ...to, namespace, clusterUID, clusterID } };
   const object = { apiVersion: API_VERSION, kind: backupKind.kind, metadata, spec };
@@ -206,7 +216,7 @@ async function buildRestoreSource(
   };
 }
 
-/** Returns the EtcdBackup to restore, or undefined if the operator has to find the newest backup in a store. */
+/** Returns the EtcdBackup that --backup names, or else the newest one, unless a flag says where to search. */
 async function chooseBackup(session: Session, cluster: string, flags: Flags): Promise<EtcdBackup | undefined> {
   if ((flags.store ?? flags.sourceNamespace ?? flags.sourceUid) !== undefined) return undefined;
   const completedBackups = (await session.list(backupKind)).filter(({ metadata, status }) => {
@@ -217,9 +227,40 @@ async function chooseBackup(session: Session, cluster: string, flags: Flags): Pr
     if (named) return named;
     throw new PluginError(`there is no completed EtcdBackup ${flags.backup}: "kubectl get etcdbackups" lists them`);
   }
-  return completedBackups
+  const candidates = completedBackups
     .filter((backup) => backup.spec.clusterRef.name === cluster && hasEveryWrite(backup))
-    .toSorted((a, b) => Date.parse(b.status?.completedAt ?? "") - Date.parse(a.status?.completedAt ?? ""))[0];
+    .toSorted((a, b) => Date.parse(b.status?.completedAt ?? "") - Date.parse(a.status?.completedAt ?? ""));
+  if (!flags.to) await requireOneStore(session, candidates);
+  return candidates[0];
+}
+
+/** Refuses to choose if an unrelated cluster has its backups only in another store, where the operator does not search. */
+async function requireOneStore(session: Session, newestFirst: readonly EtcdBackup[]): Promise<void> {
+  const [newest] = newestFirst;
+  if (!newest) return;
+  const { clusterRef, storeRef } = newest.spec;
+  const cluster = await session.client.find(clusterKind, session.key(clusterRef.name));
+  const ancestors = cluster && cluster.metadata.uid === newest.status?.clusterUID ? ancestorsOf(cluster) : undefined;
+  const related = new Set([
+    ...newestFirst.filter(({ spec }) => spec.storeRef.name === storeRef.name).flatMap(idsOf),
+    ...(ancestors ?? []).map(({ id }) => id),
+  ]);
+  const relatedUids = new Set(
+    newestFirst.filter((backup) => idsOf(backup).some((id) => related.has(id))).map(({ status }) => status?.clusterUID),
+  );
+  const other = newestFirst.find(({ status }) => !relatedUids.has(status?.clusterUID));
+  if (!other) return;
+  const choices = [other, newest].map(
+    ({ metadata, status }) =>
+      `--backup ${metadata.name} (taken at ${status?.completedAt ?? ""}, revision ${String(status?.revision)})`,
+  );
+  throw new PluginError(
+    `several clusters of this name have backups in different stores: pass ${choices.join(", or ")}`,
+  );
+}
+
+function idsOf({ status }: EtcdBackup): readonly string[] {
+  return [status?.clusterUID ?? "", status?.clusterID ?? ""];
 }
 
 /**
@@ -244,6 +285,7 @@ async function chooseClusterName(session: Session, original: string, into: strin
 function describeReplacement(
   { metadata: { name }, status }: EtcdCluster,
   backup: EtcdBackup | PointInTime | undefined,
+  isNamed: boolean,
 ): string {
   const outage = `${name} is unavailable during the restore.`;
   if (backup && !("spec" in backup))
@@ -258,14 +300,18 @@ function describeReplacement(
     clusterID === status?.clusterID
       ? `It lacks every write after revision ${String(revision)}${newerRevisions > 0 ? ` (at least ${String(newerRevisions)} revisions)` : ""}.`
       : "That backup has another cluster ID.";
-  return `This replaces the data of ${name} with ${backupDescription}. ${difference} ${outage}`;
+  const source = isNamed
+    ? backupDescription
+    : `the store's newest backup. The newest one known here is ${backupDescription}`;
+  return `This replaces the data of ${name} with ${source}. ${difference} ${outage}`;
 }
 
 /** Returns the progress of an EtcdRestore. */
 export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
-  const { phase, message = "", restoredRevision = 0 } = status;
+  const { phase, message = "", restoredRevision } = status;
   if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
   if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
   if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
-  return { state: "Done", message: `${spec.clusterName} is restored, from revision ${String(restoredRevision)} on` };
+  const from = restoredRevision === undefined ? "" : `, from revision ${String(restoredRevision)} on`;
+  return { state: "Done", message: `${spec.clusterName} is restored${from}` };
 }

@@ -11,3 +11,10 @@ export function recoveryId({ metadata, spec, status }: EtcdCluster): string | un
   if (Date.parse(quorumLostAt) !== Date.parse(status.quorumLostAt)) return undefined;
   return templateHash([metadata.uid, status.quorumLostAt, member, storeRef?.name, attempt]).slice(0, 8);
 }
+
+/** Returns the digest that identifies `spec.ignoreSuccessor` as the request of a recovery, which makes the revision jump. */
+export function overrideId({ metadata, spec }: EtcdCluster): string | undefined {
+  return spec.ignoreSuccessor === undefined
+    ? undefined
+    : templateHash([metadata.uid, spec.ignoreSuccessor]).slice(0, 8);
+}

@@ -1,4 +1,5 @@
 import { timestamp } from "../../types/condition.ts";
+import { EXACT_POLICY } from "../../types/backup/deletion-policy.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdBackupSpec } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -31,20 +32,20 @@ export interface RequestedBackup {
 
 /**
  * Builds the backup for one scheduled time. Its name is derived from the time, so that the backup is taken only once,
- * no matter which process creates it. It has no owner, so that backups remain when their schedule is deleted. When the
- * retention policy deletes the backup, the stored snapshot is deleted too.
+ * no matter which process creates it. It has no owner, so that backups remain when their schedule is deleted. Its snapshot
+ * goes only if the retention policy deletes the backup.
  */
 export function scheduledBackup({ metadata, spec }: EtcdBackupSchedule, timeMs: number): RequestedBackup {
   return {
     ...backupWithoutSpec(scheduledBackupName(metadata.name, timeMs), metadata.namespace, {
       labels: { [LABELS.cluster]: spec.clusterRef.name, [LABELS.schedule]: metadata.name },
-      annotations: { [ANNOTATIONS.scheduledFor]: timestamp(timeMs) },
+      annotations: { ...EXACT_POLICY, [ANNOTATIONS.scheduledFor]: timestamp(timeMs) },
     }),
     spec: {
       clusterRef: spec.clusterRef,
       storeRef: spec.storeRef,
       ...(spec.external && { external: spec.external }),
-      deletionPolicy: "Delete",
+      deletionPolicy: "Expire",
     },
   };
 }
@@ -59,7 +60,7 @@ export function unscheduledBackup(
   annotations: Readonly<Record<string, string>>,
 ): RequestedBackup {
   const { metadata, ...backup } = scheduledBackup(schedule, timeMs);
-  return { ...backup, metadata: { ...metadata, annotations } };
+  return { ...backup, metadata: { ...metadata, annotations: { ...EXACT_POLICY, ...annotations } } };
 }
 
 /**

@@ -2,9 +2,10 @@ import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
 import { fetchedSnapshotPath } from "../../types/backup/backup-layout.ts";
 import { incarnationOf } from "../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { Ancestor } from "../../types/cluster/seeding-schema.ts";
 import { peerHostSuffix, podName, type BackupJobPurpose } from "../../types/names.ts";
 import type { StoreAccess } from "./store-access.ts";
-import { restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
+import { bumpsRevision, restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
 
 /** The executable in the image that runs the operator's subcommands in pods. */
 export const OPERATOR_BINARY = "/kvorum/dist/bin/kvorum-operator";
@@ -41,6 +42,7 @@ export type BackupTask =
       readonly allowWithoutQuorum?: boolean;
       /** Whether a restore, a recovery or a rejoin replaces this data. */
       readonly isReplacedData?: boolean;
+      readonly ancestors?: readonly Ancestor[];
       /** The PersistentVolumeClaim to read instead of connecting to a member. */
       readonly claim?: string;
       /**
@@ -82,10 +84,19 @@ export function timelineArguments({ metadata }: Pick<EtcdCluster, "metadata">, c
 
 /**
  * Returns the command that fetches and verifies the snapshot of a restore. This is the only step of the restore that
- * needs the store and its keys.
+ * needs the store and its keys, so it also finds the highest revision that the store has of `clusters`.
  */
-export function fetchCommand(snapshot: StoredSnapshot, access: StoreAccess): readonly string[] {
-  return [...backupCommand({ purpose: "verify", ...snapshot }, access), `--keep-folder=${FETCHED_FOLDER}`];
+export function fetchCommand(
+  snapshot: StoredSnapshot,
+  access: StoreAccess,
+  clusters: readonly string[] = [],
+): readonly string[] {
+  const revisions = clusters.length === 0 ? [] : [`--revisions-of=${jsonArgument(clusters)}`];
+  return [
+    ...backupCommand({ purpose: "verify", ...snapshot }, access),
+    `--keep-folder=${FETCHED_FOLDER}`,
+    ...revisions,
+  ];
 }
 
 /**
@@ -96,7 +107,7 @@ export function restoreCommand(
   cluster: Pick<EtcdCluster, "metadata" | "spec" | "status">,
   { key }: StoredSnapshot,
 ): readonly string[] {
-  const { metadata, spec, status } = cluster;
+  const { metadata, status } = cluster;
   const seed = podName(metadata.name, restoredOrdinal(cluster));
   return [
     OPERATOR_BINARY,
@@ -105,8 +116,7 @@ export function restoreCommand(
     `--key=${fetchedSnapshotPath(key)}`,
     `--data-dir=${DATA_FOLDER}`,
     `--cluster-uid=${incarnationOf(cluster)}`,
-    ...(status?.restoring ? ["--replace"] : []),
-    ...(!status?.restoring && spec.bootstrap?.restore?.bumpRevision ? ["--bump-revision"] : []),
+    ...(status?.restoring ? ["--replace"] : bumpsRevision(cluster) ? ["--bump-revision"] : []),
     `--seed-pod=${seed}`,
     `--pod=${seed}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,
@@ -130,6 +140,7 @@ function taskArguments(task: BackupTask): readonly string[] {
         `--cluster-id=${task.clusterId}`,
         ...(task.allowWithoutQuorum ? ["--alone"] : []),
         ...(task.isReplacedData ? ["--replaced-data"] : []),
+        ...(task.ancestors ? [`--ancestors=${jsonArgument(task.ancestors)}`] : []),
       ];
     case "verify":
       return task.sha256 === undefined ? [] : [`--sha256=${task.sha256}`];
@@ -139,7 +150,11 @@ function taskArguments(task: BackupTask): readonly string[] {
 }
 
 function sourceArgument({ endpoint, claim, fromArchive }: Extract<BackupTask, { readonly purpose: "upload" }>): string {
-  // Escape `$`, because the kubelet would expand $(NAME) in a user's text.
-  if (fromArchive) return `--from-archive=${JSON.stringify(fromArchive).replaceAll("$", "\\u0024")}`;
+  if (fromArchive) return `--from-archive=${jsonArgument(fromArchive)}`;
   return claim === undefined ? `--endpoint=${endpoint}` : `--data-dir=${DATA_FOLDER}`;
+}
+
+/** Escapes `$`, because the kubelet would expand $(NAME) in a user's text. */
+function jsonArgument(value: object): string {
+  return JSON.stringify(value).replaceAll("$", "\\u0024");
 }

@@ -33,6 +33,16 @@ import { restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
 /** A snapshot to restore, and the store that holds it. */
 export interface RestoreSource extends StoredSnapshot {
   readonly store: EtcdBackupStore;
+  /** Set if the revision jumps. */
+  readonly used?: UsedRevisions | undefined;
+}
+
+/** The revisions that clients may have seen, above which a restored cluster starts. */
+export interface UsedRevisions {
+  /** The highest one that Kubernetes has recorded. */
+  readonly highest: number;
+  /** The clusters whose backups and archives in the store may show a higher one, each as `namespace/name`. */
+  readonly clusters: readonly string[];
 }
 
 /**
@@ -77,18 +87,18 @@ export function restorePod(
   source: RestoreSource,
   platform: Platform,
 ): PodSpec {
-  const { metadata, spec, status } = cluster;
+  const { metadata, spec } = cluster;
   const access = snapshotAccess(source.store, "Read");
   const memberRequirements = memberResources(spec);
   const resources = jobResources(source.store) ?? memberRequirements;
-  const command = fetchCommand(source, access);
+  const command = fetchCommand(source, access, source.used?.clusters);
   const pod = storeJobPod(
     { name: FETCH_CONTAINER, command, store: source.store, access, cluster: spec, resources, mountsMemberVolume: true },
     platform,
   );
   const fetchedMount = { name: "fetched", mountPath: FETCHED_FOLDER } as const;
   const dataMount = { name: DATA_VOLUME, mountPath: DATA_FOLDER };
-  const highestRevisionEnv = { name: HIGHEST_REVISION_VARIABLE, value: String(status?.highestRevision ?? 0) };
+  const highestRevisionEnv = { name: HIGHEST_REVISION_VARIABLE, value: String(source.used?.highest ?? 0) };
   const image = restoreImage(spec, source.store, platform);
   // The fetch runs as the user that wrote the backups, which works even if the store's volume ignores fsGroup. The
   // members' user reads the fetched copy through the pod's group.
@@ -107,7 +117,7 @@ export function restorePod(
       image,
       command: restoreCommand(cluster, source),
       ...(memberRequirements && { resources: memberRequirements }),
-      ...(status?.restoring && { env: [...(fetch.env ?? []), highestRevisionEnv] }),
+      ...(source.used && { env: [...(fetch.env ?? []), highestRevisionEnv] }),
       volumeMounts: [dataMount, { name: "tmp", mountPath: "/tmp" }, { ...fetchedMount, readOnly: true }],
     })),
     volumes: [

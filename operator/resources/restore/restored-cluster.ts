@@ -47,7 +47,7 @@ export function restoredCluster({ metadata, spec }: EtcdRestore, snapshot: Resol
           storeRef: { name: storeRef.name },
           key,
           ...(sha256 !== undefined && { sha256 }),
-          ...(spec.bumpRevision && { bumpRevision: true }),
+          ...(spec.bumpRevision !== undefined && { bumpRevision: spec.bumpRevision }),
         },
       },
     },

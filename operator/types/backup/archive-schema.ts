@@ -24,7 +24,7 @@ export const ARCHIVE = {
     },
     keep: {
       ...DURATION,
-      description: "How far back the archive reaches at least, provided that the retention keeps a backup of that age.",
+      description: "How far back the archive reaches at least.",
       default: "168h",
     },
   },

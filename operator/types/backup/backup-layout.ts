@@ -37,6 +37,12 @@ export function parseSnapshotKey(key: string): BackupLocation | undefined {
   return { namespace, cluster, clusterUid, backup };
 }
 
+/** Returns the UID of the EtcdCluster that a snapshot was taken from, if its key has one. */
+export function clusterUidOfKey(key: string | undefined): string | undefined {
+  const { clusterUid } = parseSnapshotKey(key ?? "") ?? {};
+  return clusterUid === FROM_ARCHIVE_FOLDER || clusterUid === EXTERNAL_FOLDER ? undefined : clusterUid;
+}
+
 /**
  * Returns the key of a snapshot's manifest, which is in the same folder. A snapshot that Kvorum did not store has no
  * manifest.
@@ -58,4 +64,9 @@ export function siblingSnapshotKey(key: string): string {
 export function fetchedSnapshotPath(key: string): string {
   const segments = key.split("/").filter((segment) => segment !== "" && segment !== "." && segment !== "..");
   return segments.join("/") || SNAPSHOT_FILE;
+}
+
+/** Returns the path, beside a fetched snapshot, of the file with the highest revision that the store has of its cluster. */
+export function highestRevisionPath(fetchedPath: string): string {
+  return `${fetchedPath}.highest-revision`;
 }

@@ -21,7 +21,7 @@ export const RETAINED_MAX = 256;
 const RETENTION = {
   type: "object",
   description:
-    "The retention policy. The operator deletes backups that exceed either limit, together with their snapshots. The count restarts after an in-place restore, a recovery or a re-creation of the cluster, and the newest verified backup from before that event is kept until you delete it. status.retained lists the backups that exist beyond the limits.",
+    "The retention policy. The operator deletes backups that exceed either limit, together with their snapshots. The count restarts after an in-place restore or a recovery, and the newest verified backup from before it stays. So do all backups of a lost cluster, and those that the archive needs. status.retained lists the backups that exist beyond the limits.",
   properties: {
     keepLast: {
       type: "integer",
@@ -153,8 +153,8 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
           reason: {
             type: "string",
             description:
-              "Why the backup still exists. Restoring: an EtcdRestore is reading it. Rehearsed: it is being rehearsed, or was the last to pass a rehearsal. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or a re-creation of the cluster, so newer backups do not replace it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted.",
-            enum: ["Restoring", "LastVerified", "EarlierData", "Failed", "Deleting", "Rehearsed"],
+              "Why the backup still exists. Restoring: an EtcdRestore is reading it. Rehearsed: it is being rehearsed, or was the last to pass a rehearsal. LastVerified: no newer backup of the same data is verified. EarlierData: it precedes a restore, a recovery or the loss of the cluster. Archive: the archive needs it. Failed: failed backups are counted separately. Deleting: its snapshot is being deleted.",
+            enum: ["Restoring", "LastVerified", "EarlierData", "Failed", "Deleting", "Rehearsed", "Archive"],
           },
         },
       },

@@ -41,8 +41,8 @@ export const ETCD_BACKUP_SPEC = {
     deletionPolicy: {
       type: "string",
       description:
-        "What happens to the stored snapshot when this object is deleted. Retain keeps it, and Delete deletes it.",
-      enum: ["Retain", "Delete"],
+        "What happens to the stored snapshot when this object is deleted. Retain keeps it, and Delete deletes it. Expire, which a schedule sets, keeps it too, unless the schedule's retention deletes the object.",
+      enum: ["Retain", "Delete", "Expire"],
       default: "Retain",
     },
   },

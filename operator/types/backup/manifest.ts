@@ -1,3 +1,4 @@
+import type { Ancestor } from "../cluster/seeding-schema.ts";
 import type { HexId } from "../hex-id.ts";
 
 /**
@@ -29,6 +30,8 @@ export interface Manifest {
   /** The UID of the EtcdBackup. Manifests of the first releases lack it. */
   readonly backupUID?: string;
   readonly clusterID: HexId;
+  /** The clusters that this one descends from. Absent if its origin is unknown, and in manifests of earlier releases. */
+  readonly ancestors?: readonly Ancestor[];
   /** The member that the snapshot was taken from. */
   readonly memberID: HexId;
   readonly endpoint: string;
@@ -119,7 +122,8 @@ type ListedField =
       typeof STRING_FIELDS | typeof OPTIONAL_STRING_FIELDS | typeof INTEGER_FIELDS | typeof OPTIONAL_INTEGER_FIELDS
     )[number]
   | "formatVersion"
-  | "replacedData";
+  | "replacedData"
+  | "ancestors";
 const areAllFieldsListed: [Exclude<keyof Manifest, ListedField>, Exclude<ListedField, keyof Manifest>] extends [
   never,
   never,
@@ -150,12 +154,17 @@ export function parseManifest(text: string): ParsedManifest {
     ...OPTIONAL_STRING_FIELDS.filter((name) => typeof value[name] === "string"),
     ...OPTIONAL_INTEGER_FIELDS.filter((name) => Number.isSafeInteger(value[name])),
     ...(value["replacedData"] === true ? ["replacedData"] : []),
+    ...(Array.isArray(value["ancestors"]) && value["ancestors"].every(isAncestor) ? ["ancestors"] : []),
   ];
   const fields = ["formatVersion", ...STRING_FIELDS, ...optionalFields, ...INTEGER_FIELDS].map((name) => [
     name,
     value[name],
   ]);
   return { kind: "Manifest", manifest: Object.fromEntries(fields) as Manifest };
+}
+
+function isAncestor(value: Partial<Ancestor> | null): boolean {
+  return typeof value?.id === "string" && typeof value.until === "string";
 }
 
 function invalidManifest(reason: string): ParsedManifest {

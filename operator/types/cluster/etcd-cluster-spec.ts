@@ -90,7 +90,7 @@ const BOOTSTRAP = {
         bumpRevision: {
           type: "boolean",
           description:
-            "Starts the new cluster one billion revisions above the snapshot, and marks the older revisions as compacted. Set it if the original cluster's clients will use the new one, so that they list again.",
+            "Unless this is false, the new cluster starts one billion revisions above the highest that is known of the original, and the older revisions count as compacted. Clients of the original then list again.",
         },
         sha256: {
           type: "string",
@@ -265,7 +265,7 @@ export const ETCD_CLUSTER_SPEC = {
     ignoreSuccessor: {
       type: "string",
       description:
-        "The ID of the cluster that has replaced this site in a failover. Set it only if that cluster is lost or stopped for good: this site then starts as a primary again, without that cluster's writes.",
+        "The ID of the cluster that has replaced this site in a failover. Set it only if that cluster is lost or stopped for good: this site then starts as a primary again, without that cluster's writes, and above its revisions.",
       maxLength: 16,
       pattern: "^[0-9a-f]+$",
     },

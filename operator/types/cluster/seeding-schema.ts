@@ -1,5 +1,5 @@
 import type { FromSchema, Schema } from "../schema/schema.ts";
-import { int64, text } from "../schema/status-fields.ts";
+import { int64, text, time } from "../schema/status-fields.ts";
 
 const CAUSE = {
   type: "string",
@@ -40,12 +40,34 @@ export const SEEDING = {
   },
 } as const satisfies Schema;
 
+/** The maximum number of entries in `status.lineage.ancestors`. */
+export const MAX_ANCESTORS = 16;
+
+const ANCESTOR = {
+  type: "object",
+  required: ["id", "until"],
+  properties: {
+    id: text("Its cluster ID in hex, or the UID of its EtcdCluster."),
+    until: time("When this cluster took its place."),
+  },
+} as const satisfies Schema;
+
 /** The schema of `EtcdCluster.status.lineage`. */
 export const LINEAGE = {
   type: "object",
   description: "Where the data of status.clusterID came from. Absent if the cluster has adopted or joined its data.",
   required: ["cause"],
-  properties: { cause: CAUSE, parent: PARENT },
+  properties: {
+    cause: CAUSE,
+    parent: PARENT,
+    ancestors: {
+      type: "array",
+      description: "The clusters that this one descends from, newest first. Its backups record them.",
+      maxItems: MAX_ANCESTORS,
+      "x-kubernetes-list-type": "atomic",
+      items: ANCESTOR,
+    },
+  },
 } as const satisfies Schema;
 
 /** The fields that name a snapshot of replaced data. */
@@ -59,3 +81,6 @@ export type SeedingStatus = FromSchema<typeof SEEDING>;
 
 /** The cluster that another one descends from. */
 export type ParentCluster = FromSchema<typeof PARENT>;
+
+/** A cluster whose data another one has continued, directly or through others. */
+export type Ancestor = FromSchema<typeof ANCESTOR>;

@@ -11,6 +11,8 @@ const JOB_ERRORS = {
   /** A Secret or ConfigMap that the store references does not exist yet. */
   ReferenceNotFound: "Transient",
   BackupNotFound: "Permanent",
+  /** Several clusters of one name have backups, and none descends from all the others. */
+  SeveralClusters: "Permanent",
   BackupExists: "Permanent",
   /** An object is in a cold storage tier of the store, such as Glacier. */
   ObjectArchived: "Permanent",

@@ -49,8 +49,6 @@ export interface VerifyResult extends SnapshotSizes {
 /** The newest backup of a cluster. */
 export interface FoundBackup
   extends SnapshotSizes, Pick<Manifest, "key" | "sha256" | "revision" | "clusterID" | "clusterUID" | "completedAt"> {
-  /** The UIDs of other clusters of the same name that also have backups in the store. */
-  readonly others: readonly string[];
   /** The last revision in the cluster's archive of changes. Set only if the archive continues after the backup. */
   readonly archivedRevision?: number;
   /** The number of backups that could not be read, and the reason why the newest of them could not be read. */

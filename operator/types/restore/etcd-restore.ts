@@ -50,7 +50,7 @@ const SOURCE = {
         clusterUID: {
           type: "string",
           description:
-            "The UID of the EtcdCluster, if several clusters have had the same name. Defaults to the one that was backed up last.",
+            "The UID of the EtcdCluster, if several clusters have had the same name. Required unless one of them descends from the others.",
           maxLength: 64,
         },
       },
@@ -107,7 +107,7 @@ export const ETCD_RESTORE_SPEC = {
     bumpRevision: {
       type: "boolean",
       description:
-        "Starts the new cluster one billion revisions above the snapshot, and marks the older revisions as compacted. Set it if the original cluster's clients will use the new one, so that they list again. A restore in place always does this.",
+        "Unless this is false, the new cluster starts one billion revisions above the highest that is known of the original, and the older revisions count as compacted. Clients of the original then list again. A restore in place always does this.",
     },
     template: {
       ...ETCD_CLUSTER_TEMPLATE,

@@ -17,7 +17,13 @@ export interface RestoredMarker {
 }
 
 /**
- * The amount by which an in-place restore raises the revision, as etcd's documentation recommends. It is meant to
+ * The amount by which a restore raises the revision, as etcd's documentation recommends. It is meant to
  * exceed the number of writes between a backup and its restore.
  */
 export const REVISION_BUMP = 1_000_000_000;
+
+/**
+ * The further amount for a site that starts again in spite of its successor. It may never have seen that cluster, whose
+ * revision has jumped at the failover and at each restore or recovery since. This leaves room for a thousand of those.
+ */
+export const SUCCESSOR_BUMP = 1000 * REVISION_BUMP;

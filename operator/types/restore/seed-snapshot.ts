@@ -30,3 +30,8 @@ export function seedSnapshot(cluster: EtcdCluster): SeedSnapshot | undefined {
 export function restoredOrdinal({ status }: Pick<EtcdCluster, "status">): number {
   return status?.restoring?.ordinal ?? 0;
 }
+
+/** Checks whether the revision jumps in a cluster's restore. Only a new cluster can decline that. */
+export function bumpsRevision({ spec, status }: Pick<EtcdCluster, "spec" | "status">): boolean {
+  return status?.restoring !== undefined || spec.bootstrap?.restore?.bumpRevision !== false;
+}

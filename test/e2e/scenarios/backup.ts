@@ -40,6 +40,7 @@ export async function backUpAndRestoreIn(test: TestCase, store: string): Promise
   await test.applyKvorum("EtcdRestore", "again", {
     source: { backupRef: { name: "first" } },
     clusterName: "y",
+    bumpRevision: false,
     template: await test.withSecurityDefaults("y", {
       replicas: 3,
       storage: { size: "1Gi" },

@@ -156,7 +156,7 @@ async function backUpAndRestore(test: TestCase, cluster: ClusterUnderTest): Prom
 
   const template = await test.withSecurityDefaults("x", { ...SPEC, replicas: 3 });
   const source = { backupRef: { name: "large" } };
-  await test.applyKvorum("EtcdRestore", "large", { source, clusterName: "x", template });
+  await test.applyKvorum("EtcdRestore", "large", { source, clusterName: "x", template, bumpRevision: false });
   const restored = test.observe("x", 0);
   await checkJobs(test, "restore", async () => {
     await waitForCompletedRestore(test, "large", STEP_LIMIT_MS);

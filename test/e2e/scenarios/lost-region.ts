@@ -1,6 +1,6 @@
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { manualPages } from "../../support/docs/manual.ts";
-import { checkPluginSucceeds, etcdctlAsRoot } from "../harness/run-plugin.ts";
+import { checkPluginSucceeds, etcdctlAsRoot, runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 export const scenario: Scenario = {
@@ -32,5 +32,33 @@ export const scenario: Scenario = {
       watch.text.includes("compacted"),
       `a watch from a revision of the lost cluster must list again${watch.text}`,
     );
+    await loseAgain(test, key, value);
   },
 };
+
+/** The restored cluster is lost too, with its objects, and GitOps creates it again. */
+async function loseAgain(test, key, value) {
+  await checkPluginSucceeds(test, ["backup", "example"], /verified revision/);
+  const { uid } = (await test.objects.cluster("example")).metadata;
+  await test.kubectl("delete", "etcdclusters,etcdrestores,etcdbackups,pvc", "--all", "--timeout=110s");
+  await test.applyKvorum("EtcdCluster", "example", {
+    replicas: 1,
+    storage: { size: "1Gi" },
+    image: { pullPolicy: "Never" },
+  });
+  await checkPluginSucceeds(test, ["backup", "example"], /verified revision/);
+  for (const flags of [[], ["--to=latest"]]) {
+    const { code, stderr, text } = await runPlugin(test, ["restore", "example", ...flags, "--into=never"]);
+    const isListed = stderr.includes("2 clusters of this name") && stderr.includes(`clusterUID to ${uid}`);
+    test.check(
+      code === 1 && isListed,
+      `the restore lists the lost cluster and the empty one, but not the first${text}`,
+    );
+  }
+  const inPlace = ["restore", "example", `--source-uid=${uid}`, "--in-place", "--yes"];
+  await checkPluginSucceeds(test, inPlace, /example is restored, from revision 200000\d{4} on/);
+  await checkPluginSucceeds(test, ["backup", "example"], /verified revision/);
+  await checkPluginSucceeds(test, ["restore", "example"], /example-restored is restored, from revision 300000\d{4} on/);
+  const read = await etcdctlAsRoot(test, "example-restored", "get", key, "--print-value-only");
+  test.check(read.stdout.trim() === value, `latest follows the cluster that has the lost data again${read.text}`);
+}

@@ -72,7 +72,7 @@ export const scenario: Scenario = {
       await test.kubectl(
         "get",
         "etcdrestores",
-        "-o=jsonpath={.items[?(@.spec.clusterName=='x-restored')].status.restoredRevision}",
+        "-o=jsonpath={.items[?(@.spec.clusterName=='x-restored')].status.snapshot.revision}",
       ),
     );
     await test.applyKvorum("EtcdUser", "x-restored-observer", {

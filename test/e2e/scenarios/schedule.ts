@@ -1,6 +1,7 @@
 import type { EtcdBackupSchedule } from "../../../operator/types/backup/etcd-backup-schedule.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
+import { waitForCompletedRestore } from "../harness/wait-for-phase.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 const MIN_SKIPPED_RUNS = 2;
@@ -83,4 +84,20 @@ async function keepLastTwo(test: TestCase): Promise<void> {
   );
   await test.kubectl("delete", "etcdbackupschedule", "often");
   await test.kubectl("delete", "etcdbackups", "--all", "--timeout=100s");
+  const [kept, expired] = [remaining[0], [...allBackupNames][0]];
+  const { uid } = (await test.objects.cluster("x")).metadata;
+  for (const backup of [kept, expired]) {
+    const snapshot = { storeRef: { name: "s3" }, key: `${test.namespace}/x/${uid}/${backup}/snapshot.db` };
+    const template = await test.withSecurityDefaults(backup, {
+      replicas: 1,
+      storage: { size: "1Gi" },
+      image: { pullPolicy: "Never" },
+    });
+    await test.applyKvorum("EtcdRestore", backup, { source: { snapshot }, clusterName: backup, template });
+  }
+  await waitForCompletedRestore(test, kept);
+  test.report("a snapshot can be restored after all EtcdBackups are deleted");
+  await test.kubectl("wait", `etcdrestore/${expired}`, "--for=condition=Failed", "--timeout=100s");
+  const { message } = (await test.objects.custom("etcdrestores", expired)).status;
+  test.check(message.includes("does not exist"), `the retention has deleted its snapshot: ${message}`);
 }

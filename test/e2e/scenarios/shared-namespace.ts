@@ -78,8 +78,8 @@ async function backUpAndRestore(test: TestCase): Promise<void> {
     clusterName: "y",
     template: await test.withSecurityDefaults("y", SPEC),
   });
-  const { restoredRevision } = await waitForCompletedRestore(test, "again");
-  test.check(restoredRevision === revision, `the backup is found and restored at revision ${String(revision)}`);
+  const { snapshot } = await waitForCompletedRestore(test, "again");
+  test.check(snapshot?.revision === revision, `the backup is found and restored at revision ${String(revision)}`);
   const firstContainers = await test.kubectl(
     "get",
     "pods",

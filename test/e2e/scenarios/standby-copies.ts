@@ -103,5 +103,10 @@ async function startReplacedSite(two) {
   await waitUntil("west has seen its successor", isMarked, WAIT);
   await two.follow(FENCE);
   await two.follow("partner-is-primary.md#start-a-replaced-site", withVariables(`SUCCESSOR=${clusterID}`));
+  const hasJumped = async () => {
+    const { highestRevision, restoring } = (await two.cluster("west")).status;
+    return highestRevision > 1e12 && !restoring;
+  };
+  await waitUntil("west's revision is above any of its successor", hasJumped, { ...WAIT, timeoutMs: 300_000 });
   two.test.check((await countKeys(two, "west", "/app/kept")) === WRITES, "west serves again after the override");
 }

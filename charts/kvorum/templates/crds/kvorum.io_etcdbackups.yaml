@@ -180,10 +180,11 @@ spec:
                   description: The EtcdBackupStore that stores the backup.
                 deletionPolicy:
                   type: string
-                  description: What happens to the stored snapshot when this object is deleted. Retain keeps it, and Delete deletes it.
+                  description: What happens to the stored snapshot when this object is deleted. Retain keeps it, and Delete deletes it. Expire, which a schedule sets, keeps it too, unless the schedule's retention deletes the object.
                   enum:
                     - Retain
                     - Delete
+                    - Expire
                   default: Retain
               x-kubernetes-validations:
                 - rule: self.clusterRef == oldSelf.clusterRef && self.storeRef == oldSelf.storeRef && has(self.member) == has(oldSelf.member) && (!has(self.member) || self.member == oldSelf.member)

@@ -1,5 +1,5 @@
 import { keyOf, keyText } from "../../../kube/object-key.ts";
-import { recoveryId } from "../../../resources/backup/recovery-id.ts";
+import { overrideId, recoveryId } from "../../../resources/backup/recovery-id.ts";
 import { incarnationAfterRestore, incarnationOf } from "../../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { ordinalOfPod } from "../../../types/names.ts";
@@ -60,7 +60,7 @@ function replacementInProgress(
     cause: replacementCause(cluster, restoring),
     isAbandoned: isRestore
       ? restore?.status?.phase === "Failed" || isDeleted(restore)
-      : recoveryID !== recoveryId(cluster),
+      : recoveryID !== recoveryId(cluster) && recoveryID !== overrideId(cluster),
     ...(formerClusterId !== undefined && { formerClusterId }),
     ...(ordinal !== undefined && { ordinal }),
     volumes: restoring.volumes ?? (isRestore ? claims.map((claim) => claim.ordinal) : []),

@@ -12,6 +12,7 @@ import { imageProblem } from "../../image-format.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { observeJob } from "../../observe-job.ts";
 import { fetchSpace, spaceProblem } from "../../../plan/backup/job-space.ts";
+import type { EtcdBackupStatus } from "../../../types/backup/etcd-backup.ts";
 import type { JobSpace } from "../../../types/jobs/job-space.ts";
 import type { EtcdBackupStore } from "../../../types/store/etcd-backup-store.ts";
 import { BY_CLUSTER_REF, BY_STORE } from "../../backup/backup-indexes.ts";
@@ -44,19 +45,24 @@ export async function observeSeedRestore(
 }
 
 /** Returns the space of the restore Job, from the sizes that an EtcdRestore or an EtcdBackup records for the key. */
-export function restoreJobSpace(
+export function restoreJobSpace(caches: Caches, cluster: EtcdCluster, store: EtcdBackupStore, key: string): JobSpace {
+  const sizes = snapshotRecords(caches, cluster, store, key).find(({ sizeBytes }) => sizeBytes !== undefined);
+  return fetchSpace(store, "restore", sizes ?? {}, cluster);
+}
+
+/** Returns what the store's EtcdBackups and the cluster's EtcdRestores record about a snapshot. */
+export function snapshotRecords(
   { informers }: Caches,
   cluster: EtcdCluster,
   store: EtcdBackupStore,
   key: string,
-): JobSpace {
+): readonly Pick<EtcdBackupStatus, "clusterID" | "revision" | "sizeBytes" | "uncompressedBytes">[] {
   const restored = informers.restores
     .byIndex(BY_CLUSTER_REF, keyOf(cluster))
     .map(({ status }) => status?.snapshot)
     .filter((snapshot) => snapshot?.storeRef.name === store.metadata.name);
   const backedUp = informers.backups.byIndex(BY_STORE, keyOf(store)).map(({ status }) => status);
-  const sizes = [...backedUp, ...restored].find((record) => record?.key === key && record.sizeBytes !== undefined);
-  return fetchSpace(store, "restore", sizes ?? {}, cluster);
+  return [...backedUp, ...restored].flatMap((record) => (record?.key === key ? [record] : []));
 }
 
 /**

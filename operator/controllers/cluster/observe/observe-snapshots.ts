@@ -69,8 +69,11 @@ export function restoreSnapshotRequest({ metadata, spec, status }: EtcdRestore):
  * Identifies the current recovery. Its `restoreUID` includes the spec's generation, so that a request that is withdrawn
  * and then repeated does not resume the abandoned incarnation.
  */
-export function recoverySnapshotRequest(cluster: EtcdCluster): SnapshotRequest | undefined {
-  const [recoveryID, storeRef] = [recoveryId(cluster), cluster.spec.recovery?.storeRef];
+export function recoverySnapshotRequest(
+  cluster: EtcdCluster,
+  recoveryID = recoveryId(cluster),
+): SnapshotRequest | undefined {
+  const storeRef = recoveryID === recoveryId(cluster) ? cluster.spec.recovery?.storeRef : undefined;
   if (recoveryID === undefined) return undefined;
   return { restoreUID: `recovery-${String(cluster.metadata.generation)}`, recoveryID, ...(storeRef && { storeRef }) };
 }

@@ -4,6 +4,7 @@ import { backupKind } from "../../../kube/kvorum-kinds.ts";
 import { keyText } from "../../../kube/object-key.ts";
 import { finalBackup, type RequestedBackup, survivorBackup } from "../../../resources/backup/requested-backup.ts";
 import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
+import { setDeletionPolicy } from "../../backup/set-deletion-policy.ts";
 import { createObject } from "../../write-object.ts";
 import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
 import { recoverySnapshotRequest, restoreSnapshotRequest } from "../observe/observe-snapshots.ts";
@@ -24,14 +25,11 @@ export const BACKUP_STEPS = {
     }[purpose];
     await requestBackup(context, request && survivorBackup(cluster, request, ordinal, purpose === "Replacement"));
   },
-  async DeleteBackup({ name }, { dependencies: { client, informers }, cluster }) {
-    const key = { namespace: cluster.metadata.namespace, name };
-    const backup = informers.backups.get(keyText(key));
+  async DeleteBackup({ name }, { dependencies, cluster }) {
+    const backup = dependencies.informers.backups.get(keyText({ namespace: cluster.metadata.namespace, name }));
     if (!backup) return;
-    const { resourceVersion } = backup.metadata;
-    if (backup.spec.deletionPolicy !== "Delete")
-      await client.mergePatch(backupKind, key, { metadata: { resourceVersion }, spec: { deletionPolicy: "Delete" } });
-    await deleteObject(client, backupKind, backup, "same-object");
+    if (backup.spec.deletionPolicy !== "Delete") await setDeletionPolicy(dependencies, backup, "Delete");
+    await deleteObject(dependencies.client, backupKind, backup, "same-object");
   },
 } satisfies Partial<StepExecutors>;
 

@@ -1,4 +1,5 @@
 import { requestPromotion, requestVerification } from "../../../etcd/identity.ts";
+import { seenRevision } from "../../../plan/cluster/partner/successor.ts";
 import type { PromoteVolume, VerifyData } from "../../../plan/cluster/step.ts";
 import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
 import { clusterPeers } from "../cluster-clients.ts";
@@ -27,7 +28,7 @@ export async function promoteVolume(step: PromoteVolume, context: StepContext): 
     memberId: step.memberId,
     etcdClusterId: step.clusterId,
     bumpRevision: REVISION_BUMP,
-    seenRevision: cluster.status?.highestRevision ?? 0,
+    seenRevision: seenRevision(context.observation),
   };
   const result = await requestPromotion(addressOf(step, context).peer, request, clusterPeers(dependencies, cluster));
   if (result.kind !== "Accepted") throw new StepError(`${step.pod} did not begin its promotion: ${result.message}`);

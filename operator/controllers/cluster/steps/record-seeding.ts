@@ -10,6 +10,7 @@ import {
   rolledBackStatus,
 } from "../../../plan/cluster/seeding/seeding-records.ts";
 import type { BeginReplacement } from "../../../plan/cluster/step.ts";
+import { overrideId, recoveryId } from "../../../resources/backup/recovery-id.ts";
 import { failoverBackups, survivorBackup } from "../../../resources/backup/requested-backup.ts";
 import type { EtcdBackupStatus } from "../../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
@@ -43,7 +44,8 @@ export const SEEDING_RECORDS = {
       if (!seed) throw new StepError("the status names no seed");
       return { ...status, seed: { ...seed, started: true } };
     }),
-  LatchCluster: ({ clusterId }, context) => writeStatus(context, (status) => committedStatus(status, clusterId)),
+  LatchCluster: ({ clusterId }, context) =>
+    writeStatus(context, (status) => committedStatus(status, clusterId, context.dependencies.clock.unixMs())),
   AbandonReplacement: (_, context) => writeStatus(context, rolledBackStatus),
   async EndReplacement({ replaced }, context) {
     const { observation } = context;
@@ -68,11 +70,12 @@ async function backUpPromoted(context: StepContext): Promise<void> {
 function requestedSource(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { survivor, promotion }: BeginReplacement,
+  { survivor, promotion, isOverride }: BeginReplacement,
 ): RequestedSource {
   const isRestore = survivor === undefined && !promotion;
   const restore = pendingInPlaceRestore(dependencies, cluster);
-  const request = isRestore ? restore && restoreSnapshotRequest(restore) : recoverySnapshotRequest(cluster);
+  const recovery = recoverySnapshotRequest(cluster, isOverride ? overrideId(cluster) : recoveryId(cluster));
+  const request = isRestore ? restore && restoreSnapshotRequest(restore) : recovery;
   if (!request) throw new StepError("the restore or recovery is no longer requested");
   const { name } = cluster.metadata;
   const cause = isRestore ? "Restore" : followsPartner(cluster) ? "Failover" : "Recovery";

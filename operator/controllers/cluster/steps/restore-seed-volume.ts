@@ -2,14 +2,17 @@ import { deleteObject } from "../../../kube/delete-object.ts";
 import { jobKind, podKind } from "../../../kube/kinds.ts";
 import { keyOf, keyText } from "../../../kube/object-key.ts";
 import { claimAt } from "../../../plan/cluster/member-pod.ts";
+import { seenRevision } from "../../../plan/cluster/partner/successor.ts";
+import { usedRevisions } from "../../../plan/restore/used-revisions.ts";
 import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
 import { snapshotJob } from "../../../resources/jobs/snapshot-job.ts";
-import { restoreJob } from "../../../resources/restore/restore-job.ts";
+import { restoreJob, type UsedRevisions } from "../../../resources/restore/restore-job.ts";
 import { memberClaim } from "../../../resources/storage/member-claim.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { incarnationOf } from "../../../types/cluster/incarnation.ts";
 import { ANNOTATIONS } from "../../../types/names.ts";
-import { seedSnapshot, restoredOrdinal } from "../../../types/restore/seed-snapshot.ts";
+import { bumpsRevision, seedSnapshot, restoredOrdinal } from "../../../types/restore/seed-snapshot.ts";
+import type { EtcdBackupStore } from "../../../types/store/etcd-backup-store.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { createJob } from "../../create-job.ts";
@@ -17,17 +20,18 @@ import { ForeignObjectError } from "../../foreign-object-error.ts";
 import { BY_CLUSTER } from "../../informers.ts";
 import { strandedPods } from "../../stranded-pods.ts";
 import { createClaim } from "../create-claim.ts";
-import { findRestoreJob, restoreJobSpace } from "../observe/observe-seed-restore.ts";
+import { findRestoreJob, restoreJobSpace, snapshotRecords } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
+import { recordStatus } from "./record-status.ts";
 import { StepError } from "./step-error.ts";
-import type { StepExecutors } from "./step-executor.ts";
+import type { StepContext, StepExecutors } from "./step-executor.ts";
 
 /** The steps that restore a backup into the volume of the seed, which is a cluster's first member. */
 export const SEED_RESTORE_STEPS = {
   async CreateSeedClaim(_, { dependencies, cluster }) {
     await createClaim(dependencies, cluster, memberClaim(cluster, restoredOrdinal(cluster)));
   },
-  CreateRestoreJob: (_, { dependencies, cluster }) => createRestoreJob(dependencies, cluster),
+  CreateRestoreJob: (_, context) => createRestoreJob(context),
   async MarkFilled({ claimUid, revision }, context) {
     const annotations = {
       [ANNOTATIONS.restoredFor]: incarnationOf(context.cluster),
@@ -59,17 +63,46 @@ async function removeStrandedPods(
     await deleteObject(client, podKind, pod, "same-object", { gracePeriodSeconds: 0 });
 }
 
-async function createRestoreJob(dependencies: ControllerDependencies, cluster: EtcdCluster): Promise<void> {
+async function createRestoreJob(context: StepContext): Promise<void> {
+  const { dependencies, cluster } = context;
   const { informers, platform } = dependencies;
   const snapshot = seedSnapshot(cluster);
   const { namespace } = cluster.metadata;
   const store = snapshot && informers.stores.get(keyText({ namespace, name: snapshot.storeRef.name }));
   if (!store) throw new StepError("the EtcdBackupStore to restore from no longer exists");
   const { key, sha256 } = snapshot;
-  const job = restoreJob(cluster, { store, key, ...(sha256 !== undefined && { sha256 }) }, platform);
+  await recordParent(context, store, key);
+  const used = bumpsRevision(cluster) ? revisionsToAvoid(context, key) : undefined;
+  const job = restoreJob(cluster, { store, key, used, ...(sha256 !== undefined && { sha256 }) }, platform);
   const desired = snapshotJob(job, store, restoreJobSpace(dependencies, cluster, store, key));
   const isOwned = ({ metadata }: StoredJob): boolean =>
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
   if (!(await createJob(dependencies, desired, inheritedFrom(cluster.spec, store), isOwned)))
     throw new ForeignObjectError(jobKind.kind, desired.metadata.name);
+}
+
+function revisionsToAvoid(
+  { dependencies: { informers }, cluster, observation }: StepContext,
+  key: string,
+): UsedRevisions {
+  const isInNamespace = ({ metadata }: Pick<EtcdCluster, "metadata">): boolean =>
+    metadata.namespace === cluster.metadata.namespace;
+  const used = usedRevisions(cluster, key, {
+    clusters: informers.clusters.list().filter(isInNamespace),
+    backups: informers.backups.list().filter(isInNamespace),
+    schedules: informers.schedules.list().filter(isInNamespace),
+    restores: informers.restores.list().filter(isInNamespace),
+  });
+  return { ...used, highest: Math.max(used.highest, seenRevision(observation)) };
+}
+
+/** Records which cluster the snapshot comes from, if an object says so and the request has not. */
+async function recordParent(context: StepContext, store: EtcdBackupStore, key: string): Promise<void> {
+  const { dependencies, cluster } = context;
+  const { seeding } = cluster.status ?? {};
+  const { clusterID, revision } =
+    snapshotRecords(dependencies, cluster, store, key).find((record) => record.clusterID) ?? {};
+  if (!seeding || seeding.parent || clusterID === undefined) return;
+  const parent = { clusterID, ...(revision !== undefined && { revision }) };
+  await recordStatus(context, { ...cluster.status, seeding: { ...seeding, parent } });
 }

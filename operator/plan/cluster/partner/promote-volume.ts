@@ -8,6 +8,7 @@ import { memberDamage } from "../member-damage.ts";
 import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
+import { hasQuorum, voters } from "../quorum.ts";
 import { earlierCopies } from "../storage/kept-copies.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 import { dependsOnPartner } from "./observed-partner.ts";
@@ -61,7 +62,8 @@ export function promotableCopies(observation: Observation): readonly Pod[] {
 
 /**
  * Begins a failover in place, and records which volumes it has compared. The next most advanced of those stays as the old
- * copy. A pod without a running member promotes an earlier copy, which can be compared with no other.
+ * copy. A pod without a running member promotes an earlier copy, which can be compared with no other. The leader of a
+ * quorum, which only `spec.ignoreSuccessor` promotes, has the acknowledged writes of all voters.
  */
 export function beginPromotion(observation: Observation, { name, ordinal, process }: Pod): Decision {
   const behind = runningMembers(observation).filter(
@@ -70,7 +72,9 @@ export function beginPromotion(observation: Observation, { name, ordinal, proces
   const staying = behind.filter((other) => claimAt(observation, other.ordinal)?.terminating === false);
   const kept = usableSurvivors(observation).find((other) => behind.includes(other)) ?? staying[0];
   const empty = observation.claims.filter((claim) => claim.ordinal !== ordinal && isEmpty(observation, claim));
-  const compared = [...behind, ...empty].map((other) => other.ordinal);
+  const isOverride = !dependsOnPartner(observation) && hasQuorum(observation);
+  const others = [...behind, ...empty, ...(isOverride ? voters(observation) : [])];
+  const compared = [...new Set(others.flatMap((other) => other.ordinal ?? []))].filter((other) => other !== ordinal);
   const data =
     process.kind === "Running" ? `revision ${String(process.revision)} and the rest of its log` : "its kept copy";
   return act(
@@ -78,6 +82,7 @@ export function beginPromotion(observation: Observation, { name, ordinal, proces
       kind: "BeginReplacement",
       volumes: [],
       promotion: { ordinal, compared, ...(kept && { keptOrdinal: kept.ordinal }) },
+      ...(isOverride && { isOverride }),
     },
     "Recovering",
     `promoting ${name} on its volume, with ${data}: stopping all pods first`,

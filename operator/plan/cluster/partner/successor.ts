@@ -1,6 +1,6 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import type { HexId } from "../../../types/hex-id.ts";
-import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
+import { REVISION_BUMP, SUCCESSOR_BUMP } from "../../../types/restore/restored-marker.ts";
 import type { Claim, Observation } from "../observation.ts";
 import { isPaired, partnerPrimary, respondingPartners } from "./observed-partner.ts";
 
@@ -30,10 +30,29 @@ export function partnerRole(observation: Observation): Claim["partnerRole"] {
  */
 export function successorOf(observation: Observation): HexId | undefined {
   const rival = partnerPrimary(observation)?.running;
-  const marked = stayingClaims(observation).find(({ successor }) => successor !== undefined)?.successor;
-  const successor = rival && isSuccessor(observation, rival) ? rival.clusterId : marked;
+  const successor = rival && isSuccessor(observation, rival) ? rival.clusterId : markedSuccessor(observation);
   const isOver = successor === observation.cluster.ignoredSuccessor || (!rival && isFollowed(observation));
   return isOver ? undefined : successor;
+}
+
+/**
+ * Returns the successor that a person has overridden, until this site has new data above that cluster's revisions. The
+ * claims keep its ID meanwhile.
+ */
+export function overriddenSuccessor(observation: Observation): HexId | undefined {
+  const { cluster, replacement, recorded } = observation;
+  const hasJumped = replacement !== undefined && recorded.clusterId !== undefined;
+  return !hasJumped && markedSuccessor(observation) === cluster.ignoredSuccessor ? cluster.ignoredSuccessor : undefined;
+}
+
+/** Returns the highest revision that this site's clients may have seen, here or on a successor. */
+export function seenRevision(observation: Observation): number {
+  const { highestRevision = 0 } = observation.recorded;
+  return highestRevision + (overriddenSuccessor(observation) === undefined ? 0 : SUCCESSOR_BUMP);
+}
+
+function markedSuccessor(observation: Observation): HexId | undefined {
+  return stayingClaims(observation).find(({ successor }) => successor !== undefined)?.successor;
 }
 
 function isSuccessor(observation: Observation, rival: RunningMember): boolean {

@@ -2,8 +2,9 @@ import { must } from "../../../../server/base/assert.ts";
 import type { EndReplacement } from "../step.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { EtcdClusterStatus, Restoring } from "../../../types/cluster/etcd-cluster-status.ts";
+import { clusterUidOfKey } from "../../../types/backup/backup-layout.ts";
 import type { HexId } from "../../../types/hex-id.ts";
-import type { ParentCluster } from "../../../types/cluster/seeding-schema.ts";
+import { MAX_ANCESTORS, type Ancestor, type ParentCluster } from "../../../types/cluster/seeding-schema.ts";
 import type { Replacement } from "./replacement.ts";
 import { incarnationAfterRestore } from "../../../types/cluster/incarnation.ts";
 import { timestamp } from "../../../types/condition.ts";
@@ -63,18 +64,30 @@ export function chosenStatus(
  * Returns the status that commits a cluster's ID together with its descent. A site that has failed over is the primary, even
  * if its only member is lost before the next observation.
  */
-export function committedStatus(status: EtcdClusterStatus, clusterID: HexId): EtcdClusterStatus {
+export function committedStatus(status: EtcdClusterStatus, clusterID: HexId, nowMs: number): EtcdClusterStatus {
   const { seed, seeding, restoring, partner, lastFailover: _previous, ...rest } = status;
+  const descent = { ...(seeding?.parent && { parent: seeding.parent }), ...ancestorsAfter(status, nowMs) };
   const lastFailover = failoverInDescent(status);
   return {
     ...rest,
     clusterID,
     ...(seed && { seed: { ...seed, started: true } }),
-    ...(seeding && { lineage: { cause: seeding.cause, ...(seeding.parent && { parent: seeding.parent }) } }),
+    ...(seeding && { lineage: { cause: seeding.cause, ...descent } }),
     ...(lastFailover && { lastFailover }),
     ...(restoring && { restoring, ...(seeding && { seeding }) }),
     ...(partner && { partner: restoring ? { ...partner, role: "Primary" } : partner }),
   };
+}
+
+/** Returns the ancestors of the new data. If it continues data of unknown origin, they stay unknown. */
+function ancestorsAfter(
+  { seeding, restoring, lineage }: EtcdClusterStatus,
+  nowMs: number,
+): { ancestors?: readonly Ancestor[] } {
+  if (!lineage?.ancestors && (seeding?.cause === "Recovery" || seeding?.cause === "Failover")) return {};
+  const id = seeding?.parent?.clusterID ?? clusterUidOfKey(restoring?.key);
+  const parents = id === undefined ? [] : [{ id, until: timestamp(nowMs) }];
+  return { ancestors: [...parents, ...(lineage?.ancestors ?? [])].slice(0, MAX_ANCESTORS) };
 }
 
 /** Returns the last failover that the new data descends from. A kept copy of its former cluster has another revision. */

@@ -1,7 +1,7 @@
 import type { Decision } from "../decision.ts";
 import { podAt } from "../member-pod.ts";
 import type { Claim, Observation } from "../observation.ts";
-import { partnerRole, successorOf } from "../partner/successor.ts";
+import { overriddenSuccessor, partnerRole, successorOf } from "../partner/successor.ts";
 import { isBackingOff } from "../refusal-backoff.ts";
 import type { MarkClaim } from "../step.ts";
 import { isEmpty } from "./volume-role.ts";
@@ -11,7 +11,7 @@ import { isEmpty } from "./volume-role.ts";
  * outlast the EtcdCluster, so a paused or deleted cluster gets them too.
  */
 export function markClaimsFirst(observation: Observation, decision: Decision): Decision {
-  const [role, successor] = [partnerRole(observation), successorOf(observation)];
+  const [role, successor] = [partnerRole(observation), successorOf(observation) ?? overriddenSuccessor(observation)];
   for (const claim of observation.claims) {
     const marks = {
       ...(claim.isOwned && claim.partnerRole !== role && { partnerRole: role ?? null }),

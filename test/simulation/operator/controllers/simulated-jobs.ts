@@ -213,14 +213,18 @@ export class SimulatedJobs {
     const { command, env } = spec.containers[0];
     const incarnation = flagValue(command, "cluster-uid");
     let { revision } = snapshot.manifest;
+    const fetch = spec.initContainers[0].command;
+    const highestRevision = Math.max(
+      Number(env.find(({ name }) => name === HIGHEST_REVISION_VARIABLE)?.value ?? 0),
+      this.stores.highestRevision(flagValue(fetch, "store"), JSON.parse(flagValue(fetch, "revisions-of") || "[]")),
+    );
     if (command.includes("--replace")) {
       if (disk.incarnation === incarnation) return { ok: true, command: "restore-fetch", outcome: "Owned" };
-      const highestRevision = Number(env.find(({ name }) => name === HIGHEST_REVISION_VARIABLE).value);
       revision = Math.max(revision, revisionOf(disk), highestRevision) + REVISION_BUMP;
       Object.assign(disk, { preparedFor: incarnation, isPromoted: false });
     } else {
       if (disk.memberId !== undefined) return { ok: true, command: "restore-fetch", outcome: "Owned" };
-      if (command.includes("--bump-revision")) revision += REVISION_BUMP;
+      if (command.includes("--bump-revision")) revision = Math.max(revision, highestRevision) + REVISION_BUMP;
       disk.isRestored = true;
     }
     Object.assign(disk, { snapshot, preparedRevision: revision });
@@ -247,6 +251,7 @@ export class SimulatedJobs {
       completedAt: time,
       verifiedAt: time,
       ...(command.includes("--replaced-data") && { replacedData: true }),
+      ...(flag("ancestors") && { ancestors: JSON.parse(flag("ancestors")) }),
       ...fields,
     });
     this.stores.snapshots.set(key, { store, manifest, history, raft });

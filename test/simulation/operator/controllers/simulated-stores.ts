@@ -47,6 +47,15 @@ export class SimulatedStores {
     return raft ? { raft, history, endpoint: ARCHIVE_ENDPOINT } : jobFailure("TargetNotCovered", "there is no archive");
   }
 
+  /** Returns the highest revision of the snapshots of some clusters, each given as `namespace/name`. */
+  highestRevision(store, clusters) {
+    const isMatch = (key) => this.find(store, key) && clusters.some((cluster) => key.startsWith(`${cluster}/`));
+    return Math.max(
+      0,
+      ...[...this.snapshots].filter(([key]) => isMatch(key)).map(([, { manifest }]) => manifest.revision),
+    );
+  }
+
   /** Runs the product's own search on the store's manifests, and returns the result of its Job. */
   async findLatest(store, cluster) {
     const objects = new Map();
@@ -61,9 +70,9 @@ export class SimulatedStores {
       read: (key) => objects.get(key),
     };
     try {
-      const { manifest, others } = await findLatestBackup(view, cluster, () => {});
+      const { manifest } = await findLatestBackup(view, cluster, () => {});
       const { key, sha256, revision, clusterID, clusterUID, completedAt } = manifest;
-      return { ok: true, command: "backup-find", key, sha256, revision, clusterID, clusterUID, completedAt, others };
+      return { ok: true, command: "backup-find", key, sha256, revision, clusterID, clusterUID, completedAt };
     } catch (error) {
       if (error.code === undefined) throw error;
       return jobFailure(error.code, error.message);

@@ -1,6 +1,7 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { segmentKey } from "../../../../operator/backup/archive/segment-name.ts";
 import { manifestKey, snapshotKey } from "../../../../operator/types/backup/backup-layout.ts";
 import { parseJobResult, type JobResult } from "../../../../operator/types/jobs/job-result.ts";
 import { operatorMain } from "../../../../operator/cli/operator-command.ts";
@@ -13,6 +14,7 @@ import {
   restoreCommand,
   type BackupTask,
 } from "../../../../operator/resources/jobs/backup-commands.ts";
+import { usedRevisions } from "../../../../operator/plan/restore/used-revisions.ts";
 import { restoreJob } from "../../../../operator/resources/restore/restore-job.ts";
 import { storeAccess, type StoreAccess } from "../../../../operator/resources/jobs/store-access.ts";
 import type { EtcdBackupStore } from "../../../../operator/types/store/etcd-backup-store.ts";
@@ -119,7 +121,7 @@ test("the generated commands upload, verify, restore and delete a backup", async
   expect(readdirSync(data)).toEqual([]);
   expect(await run(restore)).toMatchObject({
     exitCode: 0,
-    result: { ok: true, outcome: "Restored", clusterUid: "uid-y", memberName: "y-0", revision: 14 },
+    result: { ok: true, outcome: "Restored", clusterUid: "uid-y", memberName: "y-0", revision: 1_000_000_014 },
   });
   expect(readdirSync(data).toSorted()).toEqual(["member", "restored.json"]);
   writeFileSync(join(data, "owner.json"), "{}");
@@ -127,6 +129,24 @@ test("the generated commands upload, verify, restore and delete a backup", async
 
   expect(await run(commandFor({ purpose: "delete", key }))).toMatchObject({ exitCode: 0, result: { ok: true } });
   expect(fake.objects.size).toBe(0);
+});
+
+test("a manifest records the ancestors, and a restore starts above the store's archive", async () => {
+  const fake = await fakeS3();
+  const access = storeAccessFor(fake);
+  const ancestors = [{ id: "c1", until: "2026-11-01T02:00:00Z" }];
+  const upload = { ...UPLOAD, endpoint: await startFakeMember(), ancestors };
+  await run(backupCommand(upload, access), ["--work-folder", tempFolder()]);
+  const manifest = fake.objects.get(`team/${manifestKey(key)}`);
+  expect(JSON.parse(String(manifest)).ancestors).toEqual(ancestors);
+  const timeline = { namespace: "ns", cluster: "x", clusterUid: "later", clusterId: "a" };
+  fake.objects.set(`team/${segmentKey(timeline, { first: 3e9, last: 3e9 + 5, timeMs: 1 }, "0".repeat(8))}`, manifest);
+
+  const [data, fetched] = [tempFolder(), tempFolder()];
+  const runLocally = (command) =>
+    run(command.map((arg) => arg.replace(FETCHED_FOLDER, fetched).replace(DATA_FOLDER, data)));
+  await runLocally(fetchCommand({ key }, access, ["ns/x", "ns/y"]));
+  expect((await runLocally(restoreCommand(cluster, { key }))).result).toMatchObject({ revision: 4e9 + 5 });
 });
 
 test("a backup from another cluster's member at the same address fails and is not retryable", async () => {
@@ -180,7 +200,8 @@ test("revisions do not decrease when the first member's disk is lost and the bac
   writeFileSync(join(fetched, "old.db"), goldenSnapshot);
   const restoring = { restoreUID: "r", storeRef: { name: "s" }, key: "old.db", startedAt: "" };
   const restored = { ...etcdCluster(), status: { restoring, highestRevision: 1_000_000_500 } };
-  const job = restoreJob(restored, { store: etcdBackupStore(BUCKET), key: "old.db" }, PLATFORM);
+  const used = usedRevisions(restored, "old.db", { clusters: [restored], backups: [], schedules: [], restores: [] });
+  const job = restoreJob(restored, { store: etcdBackupStore(BUCKET), key: "old.db", used }, PLATFORM);
   const { command = [], env = [] } = job.spec.template.spec.containers[0] ?? {};
   for (const variable of env) if ("value" in variable) vi.stubEnv(variable.name, variable.value);
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -327,21 +327,30 @@ describe("restore", () => {
     expect((await restoreSpec("x")).template).toMatchObject(policy);
   });
 
-  test("uses the newest backup that had a quorum, and the original cluster's settings except its Service type", async () => {
-    createVerifiedBackup("newer", "2026-02-01T00:00:00Z");
+  test("searches the store of the newest backup that had a quorum, and uses the original cluster's settings except its Service type", async () => {
+    createVerifiedBackup("newer", "2026-02-01T00:00:00Z", { storeRef: { name: "t" } });
     createVerifiedBackup("older", "2026-01-01T00:00:00Z");
     createVerifiedBackup("survivor", "2026-03-01T00:00:00Z", { member: "x-1" });
     const spec = await restoreSpec("x");
-    expect(spec).toMatchObject({ clusterName: "x-restored", source: { backupRef: { name: "newer" } } });
+    expect(spec).toMatchObject({ clusterName: "x-restored", source: { latest: { storeRef: { name: "t" } } } });
     expect(spec.template).toMatchObject({ storage: { size: "3Gi" }, tls: { mode: "Required" } });
     expect(spec.template.service).toBeUndefined();
   });
 
-  test("uses the final backup of a deleted cluster, although it names a member", async () => {
-    createVerifiedBackup("older", "2026-01-01T00:00:00Z");
-    createVerifiedBackup("x-final-abcd1234", "2026-02-01T00:00:00Z", { member: "x-1", fromVolume: true });
-    objects.setStatus("backups", "x-final-abcd1234", { clusterUID: "abcd1234-0000" });
-    expect((await restoreSpec("x")).source.backupRef.name).toBe("x-final-abcd1234");
+  test("does not choose between unrelated clusters in two stores, of which one has only its final backup", async () => {
+    createVerifiedBackup("x-final-abcd1234", "2026-01-01T00:00:00Z", { member: "x-1", fromVolume: true });
+    objects.setStatus("backups", "x-final-abcd1234", { clusterUID: "abcd1234-0000", clusterID: "a" });
+    createVerifiedBackup("empty", "2026-02-01T00:00:00Z", { storeRef: { name: "t" } });
+    objects.setStatus("backups", "empty", { clusterUID: "later", clusterID: "b" });
+    expect((await run("restore x")).stderr).toMatch(/pass --backup x-final-abcd1234 .* --backup empty/);
+    objects.setStatus("backups", "empty", { clusterID: "a", key: "former/x/later/empty/snapshot.db" });
+    expect((await restoreSpec("x")).source.latest).toMatchObject({ storeRef: { name: "t" }, namespace: "former" });
+  });
+
+  test("declines the jump of the revision only if asked, and never in place", async () => {
+    const specs = [await restoreSpec("x"), await restoreSpec("x --no-bump-revision")];
+    expect(specs.map(({ bumpRevision }) => bumpRevision)).toEqual([undefined, false]);
+    expect((await run("restore x --in-place --no-bump-revision")).stderr).toContain("always jumps");
   });
 
   test("looks up a deleted cluster in the store", async () => {
@@ -525,7 +534,7 @@ describe("recover", () => {
     objects.setStatus("clusters", "x", change(plannedStatus()));
     expect((await run("recover x -y --member x-2")).stderr).toContain("one of x-3, x-1, x-0");
     expect((await run("recover x -y --no-wait")).stderr).toMatch(
-      /^x-3 has revision 70, term 3, .*\(none observed\)\.$/m,
+      /^The newest data so far: x-3 has revision 70, term 3, .*\(none observed\)\.$/m,
     );
     expect(writes().map(({ body }) => body.spec.recovery)).toMatchObject([
       { member: null, quorumLostAt: "2026-01-02T03:04:05Z" },

@@ -14,11 +14,11 @@ test("the same scheduled time gives the same backup, and another time gives anot
   expect(scheduledBackup(schedule, AT_NINE + 60_000).metadata.name).toBe("h-20261121090100");
 });
 
-test("a scheduled backup records its schedule and time, and its snapshot is deleted with it", () => {
+test("a scheduled backup records its schedule and time, and only the retention deletes its snapshot", () => {
   const { metadata, spec } = scheduledBackup(etcdBackupSchedule(), AT_NINE);
   expect(metadata.labels[LABELS.schedule]).toBe("h");
   expect(metadata.annotations?.[ANNOTATIONS.scheduledFor]).toBe("2026-11-21T09:00:00Z");
-  expect(spec).toEqual({ clusterRef: { name: "x" }, storeRef: { name: "s" }, deletionPolicy: "Delete" });
+  expect(spec).toEqual({ clusterRef: { name: "x" }, storeRef: { name: "s" }, deletionPolicy: "Expire" });
 });
 
 test("the final backup uses the store in the spec, outlives its cluster, and retains its snapshot", () => {

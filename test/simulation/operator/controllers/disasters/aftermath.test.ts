@@ -143,8 +143,11 @@ test.each([
     await play(["ignoreSuccessor", "x", "abc"]);
     expect([moves.primaryOf("x"), successorsOf("x")]).toEqual([undefined, [clusterID, clusterID]]);
     expect(moves.condition("x", "Ready").message).toContain(`set spec.ignoreSuccessor to "${clusterID}"`);
+    const { highestRevision } = moves.cluster("y").status;
     await play(["ignoreSuccessor", "x", clusterID]);
-    expect(moves.primaryOf("x")).toBeDefined();
+    // The successor may have been restored many times since.
+    expect(moves.primaryOf("x").revisionOffset).toBeGreaterThan(highestRevision + 100e9);
+    expect([isClusterHealthy(course.simulation), successorsOf("x")]).toEqual([true, [undefined, undefined]]);
   },
 );
 

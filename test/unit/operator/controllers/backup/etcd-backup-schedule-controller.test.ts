@@ -29,6 +29,7 @@ const createController = (dependencies: ControllerDependencies) => new EtcdBacku
 const reconcileUntilSettled = () => fixture.drive(createController(fixture.dependencies), "ns/h");
 const status = () => fixture.status("schedules", "h");
 const readyCondition = () => fixture.condition("schedules", "h", "Ready");
+const clusterUid = () => fixture.get("clusters", "x").metadata.uid;
 const backupNames = () => fixture.names("backups");
 
 /** Advances the clock to `hours` and `minutes` after the start of the current hour. */
@@ -50,7 +51,7 @@ async function finishBackup(name: string, phase: "Verified" | "Failed"): Promise
   const now = timestamp(fixture.nowMs);
   fixture.setStatus("backups", name, {
     phase,
-    clusterUID: "u",
+    clusterUID: clusterUid(),
     revision: 1,
     ...(phase === "Verified" && { completedAt: now }),
     conditions: [
@@ -78,6 +79,7 @@ async function createOldBackup(
     metadata: { ...etcdBackup({}, name).metadata, labels: { "kvorum.io/schedule": "h" } },
     status: {
       phase,
+      clusterUID: clusterUid(),
       completedAt: time,
       conditions: [{ type: "Failed", status: "True", reason: "r", message: "m", lastTransitionTime: time }],
     },
@@ -103,7 +105,7 @@ describe("a schedule", () => {
         labels: { "kvorum.io/schedule": "h", "kvorum.io/cluster": "x" },
         annotations: { "kvorum.io/scheduled-for": timestamp(first) },
       },
-      spec: { clusterRef: { name: "x" }, storeRef: { name: "s" }, deletionPolicy: "Delete" },
+      spec: { clusterRef: { name: "x" }, storeRef: { name: "s" }, deletionPolicy: "Expire" },
     });
     expect(status()).toMatchObject({
       lastScheduleTime: timestamp(first),
@@ -295,6 +297,13 @@ describe("the retention of a schedule", () => {
       { name: "before-30", reason: "EarlierData" },
       { name: "before-40", reason: "EarlierData" },
     ]);
+  });
+
+  test("retention keeps the backup with which the archive reaches back far enough", async () => {
+    for (const hours of [1, 200, 300]) await createOldBackup(`b${String(hours)}`, hours);
+    await createSchedule({ retention: { keepLast: 1 }, archive: {} });
+    await reconcileUntilSettled();
+    expect([backupNames(), status()["retained"]]).toEqual([["b1", "b200"], [{ name: "b200", reason: "Archive" }]]);
   });
 
   test("retention always keeps the newest verified backup, and keeps a backup that is being restored until the restore completes", async () => {

@@ -205,7 +205,6 @@ describe("a restore", () => {
       clusterID: "cdf8",
       clusterUID: "u",
       completedAt: "T",
-      others: ["v"],
     };
     await fixture.addFinishedJobPod(job, { ok: true, command: "backup-find", ...found });
     await fixture.finishJob(job, "Complete");
@@ -215,10 +214,7 @@ describe("a restore", () => {
     });
     expect(status()["snapshot"]).toMatchObject({ key: KEY, revision: 900 });
     const foundEvent = (await fixture.events()).find((event) => event.startsWith("BackupFound"));
-    expect(foundEvent).toContain(
-      `the latest backup is ${KEY} with revision 900, completed at T; other clusters with the same name`,
-    );
-    expect(foundEvent).toContain("set source.latest.clusterUID to v");
+    expect(foundEvent).toContain(`the latest backup is ${KEY} with revision 900, completed at T`);
   });
 
   test("a restore repeats the search if the Job's result is lost, and fails with the Job's message if there is no backup", async () => {

@@ -144,7 +144,7 @@ describe("a rehearsal's Job", () => {
   });
 
   test.each([
-    [failed("Damaged"), "False", "Damaged", /^b cannot be restored: why. Delete that EtcdBackup/],
+    [failed("Damaged"), "False", "Damaged", /^b cannot be restored: why. Set the deletionPolicy/],
     [failed("OOMKilled"), "False", "OOMKilled", /why. Raise the memory limit/],
     [
       failed("ArchiveBroken"),

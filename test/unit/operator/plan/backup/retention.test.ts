@@ -161,3 +161,23 @@ test.each(["a b", "b a"])(
     expect(expiredBackups(backups, { keepLast: 1 }, NOW_MS).map(({ name }) => name)).toEqual(["a"]);
   },
 );
+
+test.each([{ keepLast: 1 }, { maxAgeMs: 2 * HOUR_MS }, { maxAgeMs: 170 * HOUR_MS }])(
+  "with %o, an archive always has a backup from just before its span, and each that follows a gap",
+  (limits) => {
+    const retention = { ...limits, archiveKeepMs: 168 * HOUR_MS };
+    let backups = [];
+    for (let hour = 0; hour < 600; hour++) {
+      const nowMs = NOW_MS + hour * HOUR_MS;
+      const archiveBase = hour === 301 ? "OutOfTurn" : "Scheduled";
+      backups.push({ name: `${hour}`, incarnation: "now", outcome: "Verified", endedMs: nowMs, archiveBase });
+      const expired = expiredBackups(backups, retention, nowMs);
+      backups = backups.filter((backup) => !expired.includes(backup));
+      const oldestAge = hour - Number(backups[0].name);
+      expect(oldestAge).toBeGreaterThanOrEqual(Math.min(hour, 168));
+      expect(oldestAge).toBeLessThanOrEqual(168 + 24);
+      if (hour >= 301 && hour <= 301 + 168) expect(backups.map(({ name }) => name)).toContain("301");
+      else if (limits.keepLast) expect(backups.length).toBeLessThanOrEqual(1 + 9);
+    }
+  },
+);

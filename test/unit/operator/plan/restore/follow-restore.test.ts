@@ -45,9 +45,9 @@ function stepFor(status, fetch, spec = {}) {
 
 test.each([
   ["nothing is restored yet", {}, "NotBegun", {}, undefined],
-  ["the seed has the data", {}, "Restored", {}, 50],
-  ["the cluster is bootstrapped", { clusterID: "c1" }, "NotBegun", {}, 50],
-  ["the revision is bumped", { clusterID: "c1" }, "NotBegun", { bumpRevision: true }, 1_000_000_050],
+  ["the seed has the data", {}, "Restored", { bumpRevision: false }, 50],
+  ["the cluster is bootstrapped", { clusterID: "c1" }, "NotBegun", { bumpRevision: false }, 50],
+  ["the revision may have jumped", { clusterID: "c1" }, "NotBegun", {}, undefined],
   ["a bump is still to come", {}, "NotBegun", { bumpRevision: true }, undefined],
   ["the restore is in place", { clusterID: "c1" }, "NotBegun", { inPlace: true }, undefined],
 ])(

@@ -33,15 +33,16 @@ test("a restore Job fetches the snapshot from the store, and then builds the fir
     "--key=team/a.db",
     "--data-dir=/var/lib/kvorum",
     "--cluster-uid=uid-of-x",
+    "--bump-revision",
     "--seed-pod=x-0",
     "--pod=x-0",
     "--peer-host-suffix=x-peers.ns.svc",
   ]);
 });
 
-test.each([true, false])("a new cluster's restore follows bumpRevision: %s", (bumpRevision) => {
+test.each([true, false, undefined])("a new cluster's restore follows bumpRevision: %s", (bumpRevision) => {
   const { containers } = podOf({ bootstrap: { restore: { storeRef: { name: "s3" }, key: "k", bumpRevision } } });
-  expect(containers[0].command.includes("--bump-revision")).toBe(bumpRevision);
+  expect(containers[0].command.includes("--bump-revision")).toBe(bumpRevision ?? true);
 });
 
 test("the Job fills the first member's claim, which matches the StatefulSet's claim template", () => {

@@ -107,7 +107,17 @@ describe("while its successor is out of sight, a replaced site", () => {
   });
 
   test("starts only if spec.ignoreSuccessor names that cluster", () => {
-    expect([ignoring("c3").step.kind, ignoring("c2").step.marks]).toEqual(["Wait", { successor: null }]);
+    expect([ignoring("c3").step.kind, ignoring("c2").step]).toMatchObject(["Wait", RESUME]);
+  });
+
+  test("then runs a bare majority, and promotes its leader", () => {
+    const claims = [0, 1, 2].map((ordinal) => claim(ordinal, REPLACED));
+    const all = observed(3, { claims, partner: partner("Primary"), cluster: { ignoredSuccessor: "c2" } });
+    expect(plan(all).step).toEqual({ kind: "ScaleStatefulSet", replicas: 2 });
+    const stopping = { ...all, statefulSet: { ...all.statefulSet, replicas: 2 } };
+    expect(plan(stopping).step.kind).toBe("Wait");
+    const { step } = plan({ ...stopping, pods: all.pods.slice(0, 2) });
+    expect(step).toMatchObject({ isOverride: true, promotion: { ordinal: 0, compared: [1, 2] } });
   });
 
   test("keeps serving, and loses its pods with its quorum", () => {

@@ -9,7 +9,7 @@ import {
 const SERVING = {
   clusterID: "b",
   life: "u.first",
-  lineage: { cause: "Failover", parent: { clusterID: "a", revision: 100 } },
+  lineage: { cause: "Failover", parent: { clusterID: "a", revision: 100 }, ancestors: [{ id: "a", until: "T" }] },
   lastFailover: { formerClusterID: "a", revision: 100 },
 };
 const begin = (cause, parent) =>
@@ -37,8 +37,18 @@ test.each([
   ],
   ["a restore ends it", "Restore", { clusterID: "b", revision: 7 }, undefined],
 ])("the descent is committed with the cluster ID: %s", (_, cause, parent, lastFailover) => {
-  const status = committedStatus(begin(cause, parent), "c");
-  expect([status.clusterID, status.lineage, status.lastFailover]).toEqual(["c", { cause, parent }, lastFailover]);
+  const status = committedStatus(begin(cause, parent), "c", 0);
+  const ancestors = [{ id: parent.clusterID, until: "1970-01-01T00:00:00Z" }, ...SERVING.lineage.ancestors];
+  expect([status.clusterID, status.lineage, status.lastFailover]).toEqual([
+    "c",
+    { cause, parent, ancestors },
+    lastFailover,
+  ]);
+});
+
+test("the ancestors stay unknown if a failover continues data of unknown origin", () => {
+  const { lineage: _unknown, ...status } = begin("Failover", { clusterID: "b" });
+  expect(committedStatus(status, "c", 0).lineage.ancestors).toBeUndefined();
 });
 
 test("a rollback leaves nothing of the replacement", () => {
