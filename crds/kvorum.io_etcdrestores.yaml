@@ -1962,13 +1962,13 @@ spec:
                           message: "secrets cannot be combined with issuerRef or authoritySecretRef: remove one of them"
                     auth:
                       type: object
-                      description: Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting.
+                      description: Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting, and a new EtcdUser gets its Secret only if authentication is on.
                       required:
                         - enabled
                       properties:
                         enabled:
                           type: boolean
-                          description: If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access.
+                          description: If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access, also with the Secret of an EtcdUser.
                     limits:
                       type: array
                       description: Quotas and rate limits for key prefixes and users. An entry without limits only measures usage. The first entry here or in audit.rules restarts the members once, and later changes restart nothing. See docs/operator/tenants.md.

@@ -20,7 +20,7 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: EtcdUser is an etcd user with a dedicated role. A Secret of the same name holds its certificate.
+          description: EtcdUser is an etcd user with a dedicated role. A Secret of the same name holds its certificate. The operator issues it once the cluster has authentication on, or has spec.auth.enabled set to false.
           required:
             - spec
           properties:

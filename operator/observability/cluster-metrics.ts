@@ -27,6 +27,8 @@ export interface ClusterSample {
   readonly lastRehearsalSeconds?: number;
   /** Unix time of the earliest expiry among the cluster's certificates. */
   readonly certificateExpirySeconds?: number;
+  /** The number of EtcdUsers whose Secret gives full access against the owner's intent. */
+  readonly unenforcedUsers?: number;
   readonly conditions: readonly ConditionSample[];
   readonly members: readonly MemberSample[];
 }
@@ -125,6 +127,11 @@ export class ClusterMetrics {
       "kvorum_cluster_standby_last_sync_timestamp_seconds",
       "Unix time at which the standby was last seen level with the primary.",
       (sample) => sample.standbySyncSeconds,
+    );
+    addClusterGauge(
+      "kvorum_cluster_unenforced_users",
+      "Number of EtcdUsers that have a Secret while authentication is off, unless spec.auth.enabled is false.",
+      (sample) => sample.unenforcedUsers,
     );
     this.#addConditionGauges(registry, clusterLabels);
     this.#addMemberGauges(registry, [...clusterLabels, "member"]);

@@ -10,7 +10,7 @@ export function readChartExample(name: string): string {
   return readFileSync(join(repositoryRoot, EXAMPLES, name), "utf8");
 }
 
-/** The chart's example cluster in fewer lines, with an audit rule for the demo's keys. */
+/** The chart's example cluster in fewer lines, with authentication and an audit rule for the demo's keys. */
 export const CLUSTER = `apiVersion: kvorum.io/v1alpha1
 kind: EtcdCluster
 metadata: { name: example }
@@ -19,10 +19,11 @@ spec:
   storage: { size: 1Gi }
   server: { autoCompaction: { retention: 1h } }
   resources: { requests: { cpu: 100m, memory: 256Mi } }
+  auth: { enabled: true }
   audit: { rules: [{ prefix: demo/, operations: [Write] }] }
 `;
 
-/** The user who deletes the keys. The audit log shows the name in the user's certificate. */
+/** The user who writes and deletes the keys. The audit log shows the name in the user's certificate. */
 export const USER_NAME = "alice";
 
 export const USER = `apiVersion: kvorum.io/v1alpha1

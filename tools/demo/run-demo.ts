@@ -137,7 +137,9 @@ class Demo {
 
   async write(): Promise<void> {
     narrator.heading("Write some keys, through a port-forward and with a client certificate");
-    await this.#withClient({ cluster: "example" }, async (kvorum) => {
+    await this.#kubectl(["apply", "-f", "-"], { input: USER, ...DETAIL });
+    await this.#wait("condition=Ready", `etcduser/${USER_NAME}`, DETAIL);
+    await this.#withClient({ cluster: "example", secret: USER_NAME }, async (kvorum) => {
       for (let n = 1; n <= KEY_COUNT; n++) await kvorum(["put", `demo/${String(n)}`, `value ${String(n)}`]);
       await kvorum(["get", "--prefix", "demo/"], DETAIL);
     });
@@ -145,15 +147,14 @@ class Demo {
 
   async undo(): Promise<void> {
     narrator.heading("Delete the keys by mistake, see who did it, and bring them back");
-    await this.#kubectl(["apply", "-f", "-"], { input: USER, ...DETAIL });
-    await this.#wait("condition=Ready", `etcduser/${USER_NAME}`, DETAIL);
     await this.#withClient({ cluster: "example", secret: USER_NAME }, async (kvorum) => {
       await kvorum(["del", "--prefix", "demo/"]);
       await sleep(AUDIT_DELAY_MS);
       const audit = await this.#plugin(["audit", "example", "--prefix=demo/"], { show: /^TIME | DeleteRange / });
       const revision = / --to (\d+)$/m.exec(audit)?.[1];
       if (revision === undefined) throw new DemoError(`the audit log does not show the deletion:\n${audit}`);
-      await this.#plugin(["undo", "example", "--prefix=demo/", `--to=${revision}`, "--apply"], { show: /^Wrote / });
+      const undo = ["undo", "example", "--prefix=demo/", `--to=${revision}`, `--secret=${USER_NAME}`, "--apply"];
+      await this.#plugin(undo, { show: /^Wrote / });
       await kvorum(["get", "--prefix", "demo/"], DETAIL);
     });
   }
@@ -190,7 +191,7 @@ class Demo {
     await this.#waitForVoters("copy", 3);
     const keys: string[] = [];
     for (const cluster of ["example", "copy"]) {
-      await this.#withClient({ cluster }, async (kvorum) => {
+      await this.#withClient({ cluster, secret: `${cluster}-kvorum-operator` }, async (kvorum) => {
         keys.push(await kvorum(["get", "--prefix", "demo/"], DETAIL));
       });
     }

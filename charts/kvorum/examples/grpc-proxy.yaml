@@ -1,5 +1,6 @@
 # gRPC proxies for the cluster "example", which scale with the watchers. Clients keep their certificates from the cluster's CA.
 # Create the Secret example-proxy-tls with a server certificate for example-proxy.NAMESPACE.svc, and set the image.
+# The EtcdUser gets its Secret once the cluster has spec.auth.enabled, whether true or false.
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdUser
 metadata:

@@ -317,6 +317,16 @@ groups:
           description: The condition Restorable of the cluster's EtcdBackupSchedule says why no rehearsal has a result.
           runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
 
+      - alert: KvorumUsersNotEnforced # EtcdUsers have Secrets, but authentication is off
+        expr: max by (namespace, cluster) (kvorum_cluster_unenforced_users) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: EtcdCluster {{ $labels.cluster }} does not enforce the permissions of its EtcdUsers.
+          description: Authentication is off, so each user's Secret gives access to all keys and to the membership.
+          runbook_url: docs/operator/alerts.md#kvorumusersnotenforced
+
       # A CA rotation may delay a renewal until 30 days before expiry.
       - alert: KvorumCertificateExpiresSoon # A certificate expires within 28 days
         expr: kvorum_cluster_certificate_expiry_timestamp_seconds - time() < 28 * 86400

@@ -15,6 +15,7 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { EVENT_REASONS } from "../../types/event-reason.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
+import { countUnenforcedUsers } from "../user/count-unenforced-users.ts";
 import { clusterSample } from "./cluster-sample.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { executeStep } from "./steps/execute-step.ts";
@@ -132,7 +133,10 @@ export class EtcdClusterController {
     for (const event of clusterEvents(observation, decision, cluster, status)) this.#emit(cluster, event);
     const { namespace, name } = cluster.metadata;
     const schedules = informers.schedules.byIndex(BY_CLUSTER_REF, keyOf(cluster));
-    clusterMetrics.set(namespace, name, clusterSample(written, observation.nowMs, schedules));
+    clusterMetrics.set(namespace, name, {
+      ...clusterSample(written, observation.nowMs, schedules),
+      unenforcedUsers: countUnenforcedUsers(this.#dependencies, written),
+    });
     return written;
   }
 

@@ -22,7 +22,7 @@ import { ForeignObjectError } from "../foreign-object-error.ts";
 import { ExpiringCache } from "../../kube/expiring-cache.ts";
 import { writeStatus } from "../write-status.ts";
 import { recordFromStandby, writeFromStandby } from "./record-from-standby.ts";
-import { changeUser, observeAccount, observePassword, setPassword } from "./user-account.ts";
+import { changeUser, observeAccount, observeAuthEnabled, observePassword, setPassword } from "./user-account.ts";
 import { findUserCluster, observeUser } from "./user-observation.ts";
 import { removeUser } from "./user-removal.ts";
 import { isCATrusted, storedPassword, writeUserSecret } from "./user-secret.ts";
@@ -39,6 +39,7 @@ const DRIFT_CHECK_INTERVAL_MS = 300_000;
 
 /** The reasons that need manual intervention. */
 const ACTION_NEEDED_REASONS: ReadonlySet<UserReason> = new Set([
+  "AuthDisabled",
   "NameReserved",
   "NameTaken",
   "UserExists",
@@ -77,9 +78,11 @@ export class EtcdUserController {
     const observed = observeUser(this.#dependencies, user, cluster);
     const observation = { ...observed, account: "AsWanted" } as const;
     const step = userStep(observation);
-    // Do not query etcd if the user is already blocked, or was verified recently.
+    // Do not query etcd if the user is already blocked, or was verified recently and gets no new credential.
     const isBlocked = step.kind === "Wait" || step.kind === "Requeue";
-    if (isBlocked || !cluster || this.#wasVerified(user, cluster)) return this.#execute(observation, step);
+    const isIssuing = step.kind === "WriteSecret" && step.confirmsAuth;
+    if (isBlocked || !cluster || (!isIssuing && this.#wasVerified(user, cluster)))
+      return this.#execute(observation, step);
     const account = await observeAccount(this.#dependencies, user, cluster);
     return this.#execute(observation, userStep({ ...observed, account }));
   }
@@ -96,18 +99,22 @@ export class EtcdUserController {
         return this.#change(user, cluster, step);
       case "WriteSecret":
         if (step.isLastStep) this.#markVerified(user, cluster);
-        return this.#writeSecret(user, cluster);
+        return step.confirmsAuth ? this.#writeSecretIfEnforced(user, cluster) : this.#writeSecret(user, cluster);
       case "SetPassword":
         return this.#setPassword(user, cluster);
       case "ComparePassword":
         return this.#comparePassword(user, cluster);
-      case "None": {
-        this.#markVerified(user, cluster);
-        const matching = await this.#recordMatch(user, cluster, "generation");
-        await this.#setReadyCondition(matching, "UserReady", readyMessage(user, cluster));
-        return { requeueAfterMs: DRIFT_CHECK_INTERVAL_MS };
-      }
+      case "ReportUnenforced":
+        return this.#reportMatch(user, cluster, step.reason, step.message);
+      case "None":
+        return this.#reportMatch(user, cluster, "UserReady", readyMessage(user, cluster));
     }
+  }
+
+  async #reportMatch(user: EtcdUser, cluster: EtcdCluster, reason: UserReason, message: string): Promise<WorkResult> {
+    this.#markVerified(user, cluster);
+    await this.#setReadyCondition(await this.#recordMatch(user, cluster, "generation"), reason, message);
+    return { requeueAfterMs: DRIFT_CHECK_INTERVAL_MS };
   }
 
   async #setPassword(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
@@ -167,6 +174,13 @@ export class EtcdUserController {
         `reverted a change made to user ${userName(user)} outside the operator: ${drift}`,
       );
     return { requeueAfterMs: AFTER_CHANGE_MS };
+  }
+
+  async #writeSecretIfEnforced(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
+    const result = await observeAuthEnabled(this.#dependencies, cluster);
+    if (result.ok && result.value) return this.#writeSecret(user, cluster);
+    // The cluster's status catches up within a minute, and the user then reports the remedy.
+    return this.#awaitSecret(user, result.ok ? "authentication has been turned off" : result.failure.message);
   }
 
   async #writeSecret(user: EtcdUser, cluster: EtcdCluster): Promise<WorkResult> {
@@ -239,12 +253,11 @@ export class EtcdUserController {
   }
 }
 
-function readyMessage(user: EtcdUser, { metadata, spec, status }: EtcdCluster): string {
+function readyMessage(user: EtcdUser, { metadata, spec }: EtcdCluster): string {
   const text = `user ${userName(user)} matches the spec`;
-  if (status?.auth?.enabled === true) return text;
-  return spec.auth?.enabled
-    ? `${text}; authentication is not enabled yet in EtcdCluster ${metadata.name}`
-    : `${text}; spec.auth of EtcdCluster ${metadata.name} does not enable authentication`;
+  return spec.auth?.enabled === false
+    ? `${text}; it has full access, because spec.auth.enabled of EtcdCluster ${metadata.name} is false`
+    : text;
 }
 
 /** Describes what was changed outside the operator, based on the changes that revert it. */

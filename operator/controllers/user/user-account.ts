@@ -1,4 +1,5 @@
 import { changeAccount, readAccount, type AccountNames } from "../../etcd/accounts.ts";
+import { isAuthEnabled } from "../../etcd/authentication.ts";
 import { failed, type EtcdResult } from "../../etcd/etcd-failure.ts";
 import type { MemberClient } from "../../etcd/endpoint-clients.ts";
 import { comparePassword, ensurePassword, type PasswordMatch } from "../../etcd/password.ts";
@@ -24,6 +25,14 @@ export async function observeAccount(
 ): Promise<UserAccount | { readonly problem: string }> {
   const result = await withCluster(dependencies, cluster, (client) => readAccount(client, accountNames(user)));
   return result.ok ? result.value : { problem: result.failure.message };
+}
+
+/** Asks a member whether authentication is on. */
+export function observeAuthEnabled(
+  dependencies: ControllerDependencies,
+  cluster: EtcdCluster,
+): Promise<EtcdResult<boolean>> {
+  return withCluster(dependencies, cluster, isAuthEnabled);
 }
 
 /** Applies changes to an EtcdUser's user and role in etcd. */

@@ -7,7 +7,7 @@ import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import { userName, userRole } from "../../types/user/user-names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { accountKey, BY_ACCOUNT, clusterKey } from "./user-indexes.ts";
-import { hasUserSecret } from "./user-secret.ts";
+import { userSecretState } from "./user-secret.ts";
 
 /**
  * Collects the state from which `userStep` chooses the next step, from the informer caches. The user and role in etcd
@@ -25,7 +25,7 @@ export function observeUser(
     isReserved: allowedPeerNames(user.spec.clusterRef.name).includes(userName(user)),
     conflictingUser: accountOwner?.metadata.uid === user.metadata.uid ? undefined : accountOwner?.metadata.name,
     desired: desiredAccount(user.metadata.name, user.spec),
-    hasSecret: cluster !== undefined && hasUserSecret(dependencies, user, cluster),
+    secret: cluster ? userSecretState(dependencies, user, cluster) : "Unissued",
   };
 }
 

@@ -3,6 +3,7 @@ import { evaluateCertificate } from "../../certificates/evaluate-certificate.ts"
 import { secretCertificate, isIssuedBy, secretText, secretTrustedCAs } from "../../certificates/secret-data.ts";
 import { newPassword } from "../../etcd/password.ts";
 import { keyOf } from "../../kube/object-key.ts";
+import type { UserObservation } from "../../plan/user/user-step.ts";
 import type { DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
 import { userCertificate } from "../../resources/tls/user-certificate.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -10,16 +11,34 @@ import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import { certificateData, certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { memberData } from "../tls/leaf-data.ts";
-import { ownObject } from "../own-object.ts";
+import { isOwnerless, ownObject } from "../own-object.ts";
 import { writeCertificate } from "../tls/write-certificate.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
+
+/** Returns the state of an EtcdUser's Secret. */
+export function userSecretState(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): UserObservation["secret"] {
+  if (isSecretCurrent(dependencies, user, cluster)) return "Current";
+  return isSecretIssued(dependencies, user, cluster) ? "Outdated" : "Unissued";
+}
+
+/**
+ * Checks whether the user has been given access to this cluster's data. The Secret may also be left from an earlier
+ * cluster of the same name, and a certificate for the present one would then be a new credential.
+ */
+export function isSecretIssued(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): boolean {
+  const { metadata, spec } = cluster;
+  const secret = dependencies.informers.secrets.get(keyOf(user));
+  if (!secret || !(ownObject(user, secret) ?? isOwnerless(metadata.name, secret))) return false;
+  const isNewer = (secret.metadata.creationTimestamp ?? "") >= (metadata.creationTimestamp ?? "");
+  return isNewer || spec.bootstrap?.adopt !== undefined || isTrustedByMembers(dependencies, cluster, secret);
+}
 
 /**
  * Checks whether an EtcdUser's Secret is up to date. It must have the current CA bundle, and a certificate that the
  * members trust and that is not due for renewal.
  */
-export function hasUserSecret(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): boolean {
+function isSecretCurrent(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): boolean {
   const secret = findUserSecret(dependencies, user);
   const caSecret = certificateData(dependencies, cluster, "Authority");
   const evaluation = evaluateCertificate(secret?.data, desiredCertificate(dependencies, user, cluster), {

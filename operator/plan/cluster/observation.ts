@@ -136,7 +136,7 @@ export interface Authentication {
   readonly lacksTls?: boolean;
   /** Whether `desired` may be a standby's setting, which must not be applied before it has matched the primary's data. */
   readonly isFromStandby?: boolean;
-  /** An EtcdUser of the cluster that is not ready. Enabling authentication would lock its application out. */
+  /** An EtcdUser whose user does not match its spec yet. Enabling authentication would lock its application out. */
   readonly unreadyUser?: string;
   /** Whether the status records restored data whose users have yet to be corrected. */
   readonly isAccessPending?: boolean;

@@ -20,6 +20,14 @@ export function narrowAccount({ permissions = [], roles = [] }: UserAccount, lim
   return { permissions: [...merged.values()], roles: limit.roles.filter((role) => roles.includes(role)) };
 }
 
+/** Checks whether the user of an account has a role or a permission that `limit` does not allow. */
+export function exceeds(account: UserAccount, limit: DesiredAccount): boolean {
+  const { permissions = [], roles } = account;
+  if (!roles) return false;
+  const allowed = narrowAccount(account, limit);
+  return roles.length > allowed.roles.length || permissions.some((held) => !allowed.permissions.includes(held));
+}
+
 /** Keys in hex sort as their bytes do. */
 function overlap(a: KeyPermission, b: KeyPermission): KeyPermission | undefined {
   if (a.access !== b.access && a.access !== "ReadWrite" && b.access !== "ReadWrite") return undefined;

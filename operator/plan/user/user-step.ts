@@ -1,11 +1,14 @@
-import { findCondition } from "../../types/condition.ts";
+import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AccountChange, UserAccount } from "../../types/user/user-account.ts";
 import { USER_ROLE_PREFIX, userName } from "../../types/user/user-names.ts";
+import { matchesSpec } from "../../types/user/matches-spec.ts";
 import type { UserReason } from "../../types/user/user-reason.ts";
 import { accountChanges, type DesiredAccount } from "./account-changes.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { unenforced, type Unenforced } from "./enforcement.ts";
+import { exceeds } from "./narrow-account.ts";
 import { reportDifference } from "./user-difference.ts";
 
 /** The observed state of an EtcdUser, and the only input of `userStep`. */
@@ -26,8 +29,8 @@ export interface UserObservation {
    * spec, and no change has been observed since.
    */
   readonly account: UserAccount | "AsWanted" | { readonly problem: string };
-  /** Whether the user's Secret exists and has a valid certificate. */
-  readonly hasSecret: boolean;
+  /** The state of the user's Secret. To write one that is Unissued gives its holder access for the first time. */
+  readonly secret: "Current" | "Outdated" | "Unissued";
 }
 
 /** The next action for an EtcdUser. Every step is safe to repeat. */
@@ -42,8 +45,13 @@ export type UserStep =
   | { readonly kind: "RecordTarget" }
   /** `isRepair` means that the account matched the spec until it was changed outside the operator. */
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[]; readonly isRepair: boolean }
-  /** Write the user's Secret. `isLastStep` means that no other step remains. */
-  | { readonly kind: "WriteSecret"; readonly isLastStep: boolean }
+  /**
+   * Write the user's Secret. `isLastStep` means that no other step remains. With `confirmsAuth`, a member must first
+   * report that authentication is on, because the cluster's status may be outdated.
+   */
+  | { readonly kind: "WriteSecret"; readonly isLastStep: boolean; readonly confirmsAuth: boolean }
+  /** The account matches the spec, but the members do not enforce it. */
+  | ({ readonly kind: "ReportUnenforced" } & Unenforced)
   /** Set the password in etcd to the one in the Secret. Everything else matches the spec. */
   | { readonly kind: "SetPassword" }
   /** The same, but a password that differs is only reported. */
@@ -52,15 +60,43 @@ export type UserStep =
 
 /** Chooses the next step for an EtcdUser: check its preconditions, update the etcd account, then write the Secret. */
 export function userStep(observation: UserObservation): UserStep {
-  return preconditionStep(observation) ?? accountStep(observation) ?? secretStep(observation);
+  const { user } = observation;
+  return (
+    preconditionStep(observation) ??
+    accountStep(observation) ??
+    secretStep(observation, user.spec.login !== "Password") ??
+    passwordStep(observation) ??
+    enforcementStep(observation)
+  );
 }
 
-function secretStep({ user, cluster, account, hasSecret }: UserObservation): UserStep {
-  const hasPassword = user.spec.login === "Password";
-  if (!hasSecret) return { kind: "WriteSecret", isLastStep: !hasPassword };
-  if (!hasPassword || account === "AsWanted") return { kind: "None" };
+/**
+ * Plans to write the Secret if it needs that. A Secret that has been issued is always renewed, so that its application
+ * keeps access. A new one must not allow more than the spec does.
+ */
+function secretStep({ cluster, desired, account, secret }: UserObservation, isLastStep = false): UserStep | undefined {
+  if (secret === "Current" || !cluster) return undefined;
+  if (secret === "Outdated" || cluster.spec.auth?.enabled === false)
+    return { kind: "WriteSecret", isLastStep, confirmsAuth: false };
+  const isExcessive = account !== "AsWanted" && !("problem" in account) && exceeds(account, desired);
+  if (cluster.status?.auth?.enabled !== true || isExcessive) return undefined;
+  // A hibernated cluster has no member to ask, and none through which authentication could have been turned off.
+  return { kind: "WriteSecret", isLastStep, confirmsAuth: !isTrue(cluster.status.conditions, "Hibernated") };
+}
+
+function passwordStep({ user, cluster, account, secret }: UserObservation): UserStep | undefined {
+  if (user.spec.login !== "Password" || account === "AsWanted" || secret !== "Current") return undefined;
   const isStandby = cluster !== undefined && followsPartner(cluster);
   return { kind: isStandby || user.status?.fromStandby?.password !== undefined ? "ComparePassword" : "SetPassword" };
+}
+
+function enforcementStep({ user, cluster, secret }: UserObservation): UserStep {
+  const isAuthEnabled = cluster?.status?.auth?.enabled;
+  const problem = cluster && unenforced(cluster, isAuthEnabled);
+  if (!problem) return { kind: "None" };
+  // The status lacks the answer for a moment after an upgrade. That says nothing against a user that is ready.
+  const keepsStatus = isAuthEnabled === undefined && secret === "Current" && hasReason(user, "UserReady");
+  return keepsStatus ? { kind: "Requeue" } : { kind: "ReportUnenforced", ...problem };
 }
 
 /** Checks whether the status records that this EtcdUser manages the etcd user in this cluster. It may not exist yet. */
@@ -105,15 +141,16 @@ function preconditionStep({ user, cluster, isReserved, conflictingUser }: UserOb
   );
 }
 
-function accountStep({ user, cluster, desired, account, hasSecret }: UserObservation): UserStep | undefined {
+function accountStep(observation: UserObservation): UserStep | undefined {
+  const { user, cluster, desired, account } = observation;
   if (account === "AsWanted" || !cluster) return undefined;
   const wasReady = wasReconciled(user);
   if ("problem" in account) {
     // A failover shows the last comparison, which a standby without its primary cannot repeat.
     const wasChecked = wasReady || hasReason(user, "DiffersFromPrimary", "Stale");
     // Signing a certificate needs no member, and a cluster may be hibernated for longer than a certificate is valid.
-    if (!hasSecret && wasChecked && isUserRecorded(user, cluster)) return { kind: "WriteSecret", isLastStep: false };
-    return wasChecked ? { kind: "Requeue" } : wait("ClusterUnavailable", account.problem);
+    if (!wasChecked) return wait("ClusterUnavailable", account.problem);
+    return (isUserRecorded(user, cluster) ? secretStep(observation) : undefined) ?? { kind: "Requeue" };
   }
   const name = userName(user);
   if (!isUserRecorded(user, cluster)) {
@@ -127,22 +164,22 @@ function accountStep({ user, cluster, desired, account, hasSecret }: UserObserva
   const changes = accountChanges(desired, account);
   if (changes.length > 0 && (followsPartner(cluster) || user.status?.fromStandby?.generation !== undefined)) {
     const { reason, message } = reportDifference(user, cluster, account.roles ? "Access" : "Missing");
-    return hasSecret ? wait(reason, message) : { kind: "WriteSecret", isLastStep: false };
+    return secretStep(observation) ?? wait(reason, message);
   }
   if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
     const message = `user ${name} or its role was changed in etcd: revert the change, or set spec.drift to Repair`;
-    return hasSecret ? wait("Drifted", message) : { kind: "WriteSecret", isLastStep: false };
+    return secretStep(observation) ?? wait("Drifted", message);
   }
+  if (changes.length === 0) return undefined;
   // An additional role may be missing for a long time, and the certificate must still be renewed.
   const isUsable = changes.every((change) => change.kind === "GrantRole" && change.role !== desired.roles[0]);
-  if (!hasSecret && isUsable && changes.length > 0) return { kind: "WriteSecret", isLastStep: false };
-  return changes.length > 0 ? { kind: "Change", changes, isRepair: wasReady } : undefined;
+  return (isUsable ? secretStep(observation) : undefined) ?? { kind: "Change", changes, isRepair: wasReady };
 }
 
 /** Checks whether the account has matched the current spec, even if it has drifted since. */
 function wasReconciled({ metadata, status }: EtcdUser): boolean {
   const ready = findCondition(status?.conditions, "Ready");
-  return (ready?.status === "True" || ready?.reason === "Drifted") && ready.observedGeneration === metadata.generation;
+  return (matchesSpec(ready) || ready?.reason === "Drifted") && ready?.observedGeneration === metadata.generation;
 }
 
 function hasReason({ metadata, status }: EtcdUser, ...reasons: readonly UserReason[]): boolean {

@@ -4,8 +4,9 @@ import { secretKind } from "../../kube/kinds.ts";
 import { userKind } from "../../kube/kvorum-kinds.ts";
 import { mergePatch } from "../../kube/merge-patch.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
-import { findCondition, isTrue } from "../../types/condition.ts";
+import { findCondition } from "../../types/condition.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import { matchesSpec } from "../../types/user/matches-spec.ts";
 import { userName } from "../../types/user/user-names.ts";
 import { parseDuration } from "../flag-values.ts";
 import { follow, reread, WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
@@ -64,7 +65,10 @@ function isSameUser({ metadata, spec }: EtcdUser, other: EtcdUser): boolean {
 
 /** Checks whether a user still exists, and only this copy has its spec and its password, as after a rejoin. */
 function isOnlyOwner(copy: EtcdUser, users: readonly EtcdUser[]): boolean {
-  return isTrue(copy.status?.conditions, "Ready") && !users.some((user) => userName(user) === userName(copy));
+  return (
+    matchesSpec(findCondition(copy.status?.conditions, "Ready")) &&
+    !users.some((user) => userName(user) === userName(copy))
+  );
 }
 
 function onlyOwnerWarning(primary: string, copy: EtcdUser): string {
@@ -127,9 +131,10 @@ async function copyPassword(session: Session, user: EtcdUser, password: string |
   const { metadata, status } = await reread(session, userKind, user);
   const reported = findCondition(status?.conditions, "Ready");
   const ready = reported?.observedGeneration === metadata.generation ? reported : undefined;
-  if (ready?.status === "True" && stored === password)
+  if (matchesSpec(ready) && stored === password)
     return { state: "Done", message: `etcduser/${name} matches the primary's` };
-  const state = FAILURE_REASONS.has(ready?.reason ?? "") ? "Failed" : "Running";
+  const getsNoSecret = ready?.reason === "AuthDisabled" && stored === undefined;
+  const state = getsNoSecret || FAILURE_REASONS.has(ready?.reason ?? "") ? "Failed" : "Running";
   return { state, message: `EtcdUser ${name}: ${ready?.message ?? WAITING_FOR_OPERATOR}` };
 }
 

@@ -2,6 +2,7 @@ import { userKind } from "../../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { findCondition } from "../../types/condition.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
+import { matchesSpec } from "../../types/user/matches-spec.ts";
 import type { Session } from "../session.ts";
 import { ignoreForbidden } from "../status/stale-status.ts";
 
@@ -38,7 +39,7 @@ function describeUsers(users: readonly EtcdUser[]): readonly string[] {
 function agreementOf({ metadata, status }: EtcdUser): Agreement {
   const ready = findCondition(status?.conditions, "Ready");
   if (!ready || ready.observedGeneration !== metadata.generation) return "Unknown";
-  if (ready.status === "True") return "Agrees";
+  if (matchesSpec(ready)) return "Agrees";
   return ready.reason === "DiffersFromPrimary" || ready.reason === "UserExists" ? "Differs" : "Unknown";
 }
 

@@ -4,13 +4,13 @@ import type { Rule, Schema } from "../schema/schema.ts";
 export const AUTH = {
   type: "object",
   description:
-    "Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting.",
+    "Client authentication. The common name of a client's certificate is its user name. Use EtcdUser resources to create users and their certificates. If unset, the operator does not change the authentication setting, and a new EtcdUser gets its Secret only if authentication is on.",
   required: ["enabled"],
   properties: {
     enabled: {
       type: "boolean",
       description:
-        "If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access.",
+        "If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access, also with the Secret of an EtcdUser.",
     },
   },
 } as const satisfies Schema;

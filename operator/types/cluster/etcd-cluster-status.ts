@@ -303,7 +303,7 @@ export const ETCD_CLUSTER_STATUS = {
     auth: {
       type: "object",
       description:
-        "The state of authentication. The operator checks it if spec.auth is set, before it disables TLS, and before a restore in place.",
+        "The state of authentication. The operator checks it if spec.auth is set, if the cluster has EtcdUsers, before it disables TLS, and before a restore in place.",
       required: ["enabled"],
       properties: { enabled: flag("Whether authentication is enabled.") },
     },

@@ -191,7 +191,8 @@ export const ETCD_USER: KindDefinition = {
   shortNames: [],
   schema: {
     type: "object",
-    description: "EtcdUser is an etcd user with a dedicated role. A Secret of the same name holds its certificate.",
+    description:
+      "EtcdUser is an etcd user with a dedicated role. A Secret of the same name holds its certificate. The operator issues it once the cluster has authentication on, or has spec.auth.enabled set to false.",
     required: ["spec"],
     properties: { spec: ETCD_USER_SPEC, status: ETCD_USER_STATUS },
     "x-kubernetes-validations": [

@@ -5,6 +5,8 @@
 export const USER_REASONS = {
   UserReady: "the user matches its spec, and its Secret exists",
   MakingUser: "the user, its role or its Secret is being created or updated",
+  AuthDisabled: "the user matches its spec, but authentication is off and spec.auth.enabled does not say false",
+  AuthPending: "the user matches its spec, and waits for the cluster to report that authentication is on",
   NameReserved: "the name is reserved for the operator or the members",
   NameTaken: "another EtcdUser manages the same user",
   UserExists: "the user exists in etcd and was not created by an EtcdUser; the operator leaves it unchanged",

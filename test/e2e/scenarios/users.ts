@@ -1,6 +1,10 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { parse } from "yaml";
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
@@ -21,8 +25,10 @@ export const scenario: Scenario = {
   title: "turn authentication on with users, off again, and restore a backup from before",
   needsS3: true,
   run: async (test) => {
+    await checkReadmeCluster(test);
     const options = { writesPerSecond: WRITES_PER_SECOND };
-    const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Optional" } }, options);
+    const auth = { enabled: false };
+    const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Optional" }, auth }, options);
     await cluster.waitUntilSettled(3);
     await cluster.waitFor("all members accept TLS", ({ status }) => status?.tls?.mode === "Optional");
     cluster.observer.useTls(await test.certificate("x-kvorum-operator", "x-client"));
@@ -31,7 +37,7 @@ export const scenario: Scenario = {
     await test.applyKvorum("EtcdUser", "shop", { clusterRef: { name: "x" }, permissions });
     await test.kubectl("wait", "--for=condition=Ready", "etcduser/shop", "--timeout=60s");
     const shopTls = await test.certificate("shop", "x-client");
-    test.check((await put(cluster, shopTls, "/other")) === "done", "with authentication off, a user may write any key");
+    test.check((await put(cluster, shopTls, "/other")) === "done", "with auth.enabled false, a user may write any key");
 
     await enableAuthentication(test, cluster);
     const results = [await put(cluster, shopTls, "/shop/a"), await put(cluster, shopTls, "/other")];
@@ -62,6 +68,42 @@ export const scenario: Scenario = {
     await checkRestores(test, cluster);
   },
 };
+
+/**
+ * With the README's manifest alone, a limited user holds no credential that works outside its prefix. An application
+ * that uses the connection Secret keeps its access while authentication is turned on.
+ */
+async function checkReadmeCluster(test: TestCase): Promise<void> {
+  const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
+  await test.apply(parse(/```yaml\n(apiVersion: kvorum.io[^`]*kind: EtcdCluster[^`]*)```/.exec(readme)[1]));
+  const clusterRef = { name: "example" };
+  const permissions = [{ access: "ReadWrite", prefix: "/shop/" }];
+  await test.applyKvorum("EtcdUser", "limited", { clusterRef, permissions });
+  await test.kubectl("wait", "--for=condition=Ready", "etcdcluster/example", "--timeout=5m");
+  const isWithheld = '--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=AuthDisabled';
+  await test.kubectl("wait", isWithheld, "etcduser/limited", "--timeout=60s");
+  test.check(!(await test.objects.secret("limited")), "without spec.auth, a user gets no Secret");
+
+  const cluster = test.observe("example", 0);
+  const connection = await test.certificate("example-connection", "example-client");
+  await test.applyKvorum("EtcdUser", "everyone", {
+    clusterRef,
+    name: "client of example",
+    permissions: [{ access: "ReadWrite", everything: true }],
+  });
+  await cluster.patch({ auth: { enabled: true } });
+  const results = new Set<string>();
+  await waitUntil("the user has its Secret", async () => {
+    results.add(await put(cluster, connection, "/other"));
+    return test.objects.secret("limited");
+  });
+  const limited = await test.certificate("limited", "example-client");
+  const first = [await put(cluster, limited, "/other"), await put(cluster, limited, "/shop/a")].join();
+  test.check(first === "etcdserver: permission denied,done", `its Secret is limited from the start: ${first}`);
+  results.add(await put(cluster, connection, "/other"));
+  test.check([...results].join() === "done", `the connection Secret has kept its access: ${[...results].join()}`);
+  await test.kubectl("delete", "etcdcluster/example", "etcduser/limited", "etcduser/everyone", "--timeout=60s");
+}
 
 /** The backup has authentication off, a user that is deleted later, and a permission that is revoked later. */
 async function checkRestores(test: TestCase, cluster: ClusterUnderTest): Promise<void> {

@@ -80,6 +80,7 @@ const OPERATOR_SERIES: Series = {
   [clusterSeries("restorable")]: constant(1),
   [clusterSeries("last_rehearsal_timestamp_seconds")]: constant(-31 * DAY),
   [clusterSeries("certificate_expiry_timestamp_seconds")]: constant(29 * DAY),
+  [clusterSeries("unenforced_users")]: constant(0),
   [POLICY_APPLIED]: constant(1),
   [STANDBY_IN_SYNC]: constant(1),
   [reasonSeries("Degraded", "AllMembersHealthy")]: constant(1),
@@ -362,6 +363,13 @@ export const CASES: readonly RuleCase[] = [
     name: "a rehearsal (a test restore of a backup) has failed",
     series: { [clusterSeries("restorable")]: constant(0) },
     firing: [{ alert: "KvorumBackupNotRestorable", summary: "A backup of EtcdCluster db cannot be restored." }],
+  },
+  {
+    name: "EtcdUsers have Secrets while authentication is off",
+    series: { [clusterSeries("unenforced_users")]: constant(2) },
+    firing: [
+      { alert: "KvorumUsersNotEnforced", summary: "EtcdCluster db does not enforce the permissions of its EtcdUsers." },
+    ],
   },
   {
     name: "a rehearsal has no result, and none has passed for a day",

@@ -5,6 +5,7 @@ import type { Authentication } from "../../../plan/cluster/observation.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
+import { matchesSpec } from "../../../types/user/matches-spec.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { runningVoterEndpoints, type ProbedPod } from "./probe-members.ts";
 import { podModes } from "../../tls/observe-tls.ts";
@@ -31,8 +32,9 @@ export interface AuthDependencies extends Pick<ControllerDependencies, "clock" |
 
 /**
  * Queries the members for whether authentication is enabled. It does so only if the planner needs the result: when the
- * spec configures authentication, when a restore must keep it, or when TLS is about to be disabled. The operator authenticates with its client
- * certificate, so without TLS it could not even disable authentication.
+ * spec configures authentication, when EtcdUsers depend on it, when a restore must keep it, or when TLS is about to be
+ * disabled. The operator authenticates with its client certificate, so without TLS it could not even disable
+ * authentication.
  */
 export async function observeAuth(
   { clock, informers, clients, cache }: AuthDependencies,
@@ -54,12 +56,18 @@ export async function observeAuth(
   if (pendingAccess(cluster)) return { keepsTls: false, isAccessPending: true, isFromStandby: mayBeStale };
   // The result must outlast the pods that a restore stops.
   const mustKeep = (acceptsCertificates || status?.auth !== undefined) && isBeingReplaced({ informers }, cluster);
-  if (!isNeeded && !mayBeStale && !mustKeep) return undefined;
+  const users = informers.users
+    .byIndex(BY_CLUSTER_OF_USER, keyOf(cluster))
+    .filter((user) => user.metadata.deletionTimestamp === undefined);
+  const isOnlyForUsers = !isNeeded && !mayBeStale && !mustKeep;
+  if (isOnlyForUsers && (users.length === 0 || !(acceptsCertificates || status?.auth))) return undefined;
   const nowMs = clock.monotonicMs();
   const cached = cache.get(metadata.uid, nowMs);
   // An in-place restore replaces the data, so a result for another cluster ID does not apply.
   const cachedIsEnabled = cached?.clusterId === status?.clusterID ? cached?.isEnabled : undefined;
-  const canUseCache = isCacheSufficient(cluster, cachedIsEnabled, { isDisablingTls, lacksTls, mayBeStale });
+  const canUseCache =
+    cachedIsEnabled !== undefined &&
+    (isOnlyForUsers || isCacheSufficient(cluster, cachedIsEnabled, { isDisablingTls, lacksTls, mayBeStale }));
   // A standby that is cut off cannot answer, and each query would delay its failover by a timeout.
   const asked = probes.filter(
     ({ process }) => !followsPartner(cluster) || (process.kind === "Running" && process.healthy),
@@ -68,10 +76,7 @@ export async function observeAuth(
   if (isEnabled !== undefined && isEnabled !== cachedIsEnabled)
     cache.set(metadata.uid, { isEnabled, clusterId: status?.clusterID }, nowMs);
   const isConfirmed = isEnabled === desired && !followsPartner(cluster) && status?.clusterID !== undefined;
-  const users = informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster));
-  const unready = users.find(({ metadata: { deletionTimestamp }, status: { conditions } = {} }) => {
-    return deletionTimestamp === undefined && findCondition(conditions, "Ready")?.status !== "True";
-  });
+  const unready = users.find((user) => !matchesSpec(findCondition(user.status?.conditions, "Ready")));
   return {
     ...(desired !== undefined && { desired }),
     ...(isEnabled !== undefined && { isEnabled }),
@@ -101,10 +106,9 @@ function isBeingReplaced(dependencies: Pick<ControllerDependencies, "informers">
 /** Checks whether the cached result may stand in for a query. */
 function isCacheSufficient(
   cluster: EtcdCluster,
-  cachedIsEnabled: boolean | undefined,
+  cachedIsEnabled: boolean,
   { isDisablingTls, lacksTls, mayBeStale }: Readonly<Record<"isDisablingTls" | "lacksTls" | "mayBeStale", boolean>>,
 ): boolean {
-  if (cachedIsEnabled === undefined) return false;
   const desired = cluster.spec.auth?.enabled;
   // A cached "enabled" keeps TLS, but only a fresh "disabled" may turn it off.
   if (isDisablingTls) return cachedIsEnabled && desired !== false;

@@ -9,6 +9,7 @@ import { requireChartRole } from "../../../support/kubernetes/chart-role.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { PLATFORM } from "../../../support/operator/operator-platform.ts";
 import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
+import { CredentialRule } from "./credential-rule.ts";
 import { StatusChecker } from "./status-checker.ts";
 import { checkMembershipInvariants } from "./invariants.ts";
 import { SimulatedEnvironment } from "./simulated-environment.ts";
@@ -70,6 +71,7 @@ export class Simulation {
   hasDisasters = false;
   readonly #siteContents = new Map<string, string>();
   readonly #statusChecker = new StatusChecker();
+  readonly #credentialRule = new CredentialRule(this);
   readonly #killAt: KillPoint | undefined;
   /** The metrics of the first operator. */
   readonly metrics = new Registry();
@@ -184,6 +186,7 @@ export class Simulation {
     if (invalidWrite !== undefined) throw new Error(invalidWrite);
     requireChartRole(this.kube.requestedPermissions);
     checkMembershipInvariants(this);
+    this.#credentialRule.check();
     if (!this.hasDisasters) this.#statusChecker.check(this, ROUND_MS);
     this.passTime(ROUND_MS);
     return hadEvents;

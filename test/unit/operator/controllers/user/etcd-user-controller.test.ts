@@ -42,9 +42,9 @@ async function reconcileUntilSettled(name = "shop"): Promise<void> {
 const readyCondition = (name = "shop") => fixture.condition("users", name, "Ready");
 
 /** Creates EtcdCluster x, whose only member is a local process. Every address connects to that member. */
-async function createCluster({ endpoint, secrets }: SecuredMember): Promise<void> {
-  const spec = { replicas: 1, tls: { mode: "Required" }, auth: { enabled: true } } as const;
-  const status = { clusterID: "c1", tls: { mode: "Required" } };
+async function createCluster({ endpoint, secrets }: SecuredMember, auth = { enabled: false }): Promise<void> {
+  const spec = { replicas: 1, tls: { mode: "Required" }, auth } as const;
+  const status = { clusterID: "c1", tls: { mode: "Required" }, auth };
   const { metadata } = await fixture.put("clusters", { ...etcdCluster(spec), status } as never);
   const ownerReferences = [{ apiVersion: "v1", kind: "EtcdCluster", name: "x", uid: metadata.uid }];
   for (const [purpose, data] of Object.entries(secrets)) {
@@ -70,7 +70,7 @@ test("on a real member, the certificate in a user's Secret has the EtcdUser's pe
   const member = await securedMember();
   const root = clientWith(member.endpoint, member.secrets.Operator);
   await enableAuth(root);
-  await createCluster(member);
+  await createCluster(member, { enabled: true });
   await fixture.put("users", etcdUser({ name: USER, permissions: [{ access: "ReadWrite", prefix: "/shop/" }] }));
   await reconcileUntilSettled();
   expect(readyCondition()).toBe("True UserReady");

@@ -83,7 +83,7 @@ describe("on a new primary", () => {
     [{ ...RECORD, generation: undefined }, missing, { kind: "Change" }],
     [{ ...RECORD, password: undefined }, desired, { kind: "SetPassword" }],
   ])("the record %j and the account %j lead to %j", (record, account, step) => {
-    const observation = { user: userWith(record), cluster: site("Primary"), desired, account, hasSecret: true };
+    const observation = { user: userWith(record), cluster: site("Primary"), desired, account, secret: "Current" };
     expect(userStep(observation)).toMatchObject(step);
   });
 

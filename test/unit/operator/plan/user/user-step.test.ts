@@ -19,7 +19,11 @@ const COMPLETE_ACCOUNT: UserAccount = DESIRED;
 
 function tlsCluster(overrides: Partial<EtcdCluster["metadata"]> = {}, spec = {}, mode = "Required"): EtcdCluster {
   const cluster = etcdCluster({ tls: { mode: "Required" }, ...spec });
-  return { ...cluster, metadata: { ...cluster.metadata, ...overrides }, status: { tls: { mode } } as never };
+  return {
+    ...cluster,
+    metadata: { ...cluster.metadata, ...overrides },
+    status: { tls: { mode }, auth: { enabled: true } } as never,
+  };
 }
 
 /** Returns an EtcdUser whose etcd user is recorded as managed by the operator, optionally in the ready state. */
@@ -35,7 +39,7 @@ function observe(overrides: Partial<UserObservation> = {}): UserObservation {
     isReserved: false,
     conflictingUser: undefined,
     desired: DESIRED,
-    hasSecret: true,
+    secret: "Current",
   };
   return { ...base, account: COMPLETE_ACCOUNT, ...overrides };
 }
@@ -68,7 +72,7 @@ describe("an EtcdUser", () => {
     ],
     [
       "gets its Secret even while another role is still missing",
-      observe({ hasSecret: false, desired: { ...DESIRED, roles: [ROLE, "readers"] } }),
+      observe({ secret: "Outdated", desired: { ...DESIRED, roles: [ROLE, "readers"] } }),
       "WriteSecret",
     ],
     [
@@ -76,7 +80,7 @@ describe("an EtcdUser", () => {
       observe({ desired: { ...DESIRED, roles: [ROLE, "readers"] } }),
       "Change GrantRole",
     ],
-    ["gets its Secret once the account is complete", observe({ hasSecret: false }), "WriteSecret"],
+    ["gets its Secret once the account is complete", observe({ secret: "Outdated" }), "WriteSecret"],
     ["needs no step once the account and the Secret exist", observe(), "None"],
     [
       "is repaired after it was ready",
@@ -232,7 +236,7 @@ test("with spec.drift set to Report, manual changes to the account stay until th
   const user = { ...ready, status: userStatus(ready, { reason: "Drifted", message: "" }, NOW_MS) };
   for (const candidate of [ready, user])
     expect(describeStep(observe({ user: candidate, account }))).toBe("Wait Drifted");
-  expect(userStep(observe({ user, account, hasSecret: false })).kind).toBe("WriteSecret");
+  expect(userStep(observe({ user, account, secret: "Outdated" })).kind).toBe("WriteSecret");
   expect(userStep(observe({ user, account: { problem: "no leader" } })).kind).toBe("Requeue");
   expect(userStep(observe({ user })).kind).toBe("None");
   const edited = { ...user, metadata: { ...user.metadata, generation: 7 } };
@@ -266,14 +270,14 @@ test.each([
   ["was never ready", managedUser(), tlsCluster(), "Wait ClusterUnavailable"],
   ["was ready in an earlier cluster of that name", managedUser(true), tlsCluster({ uid: "other" }), "Requeue"],
 ])("while etcd is out of reach, only a checked user gets a certificate: the user %s", (_, user, cluster, step) => {
-  expect(describeStep(observe({ user, cluster, hasSecret: false, account: { problem: "timeout" } }))).toBe(step);
+  expect(describeStep(observe({ user, cluster, secret: "Outdated", account: { problem: "timeout" } }))).toBe(step);
 });
 
 test.each([
   ["a role too many", { ...COMPLETE_ACCOUNT, roles: [ROLE, "root"] }, "Change RevokeRole"],
   ["a permission too few", { permissions: [SHOP_PERMISSION], roles: [ROLE] }, "Change Grant"],
 ])("a user with %s gets no certificate before its account is corrected", (_, account, step) => {
-  expect(describeStep(observe({ account, hasSecret: false }))).toBe(step);
+  expect(describeStep(observe({ account, secret: "Outdated" }))).toBe(step);
 });
 
 test.each([
@@ -282,4 +286,29 @@ test.each([
 ])("a password is set only when the account is checked: the account %s", (_, account, step) => {
   const user = managedUser(true);
   expect(describeStep(observe({ user: { ...user, spec: { ...user.spec, login: "Password" } }, account }))).toBe(step);
+});
+
+test.each([
+  ["on", undefined, true, "Unissued", { kind: "WriteSecret", confirmsAuth: true }],
+  ["declined", false, false, "Unissued", { kind: "WriteSecret", confirmsAuth: false }],
+  ["off", undefined, false, "Unissued", { reason: "AuthDisabled" }],
+  ["requested", true, false, "Unissued", { reason: "AuthPending" }],
+  ["unknown", undefined, undefined, "Unissued", { reason: "AuthPending" }],
+  ["off", undefined, false, "Outdated", { kind: "WriteSecret", confirmsAuth: false }],
+  ["off", undefined, false, "Current", { reason: "AuthDisabled" }],
+  ["unknown", undefined, undefined, "Current", { kind: "Requeue" }],
+])("authentication is %s (spec %s, status %s), and the Secret is %s", (_, desired, enabled, secret, step) => {
+  const base = tlsCluster({}, desired === undefined ? {} : { auth: { enabled: desired } });
+  const cluster = { ...base, status: { ...base.status, auth: enabled === undefined ? undefined : { enabled } } };
+  expect(userStep(observe({ user: managedUser(true), cluster, secret }))).toMatchObject(step);
+});
+
+test.each([
+  ["a role", { ...COMPLETE_ACCOUNT, roles: [ROLE, "root"] }, "Wait Stale"],
+  ["a kind of access", { roles: [ROLE], permissions: [{ ...MOTD_PERMISSION, access: "ReadWrite" }] }, "Wait Stale"],
+  ["nothing", { roles: [ROLE], permissions: [SHOP_PERMISSION] }, "WriteSecret"],
+])("a user that the operator only compares gets no first Secret if it exceeds its spec: by %s", (_, account, step) => {
+  const user = managedUser();
+  user.status.fromStandby = { clusterUID: "uid-of-x", generation: 1 };
+  expect(describeStep(observe({ user, account, secret: "Unissued" }))).toBe(step);
 });
