@@ -1,3 +1,4 @@
+import { claimKind } from "../kube/kinds.ts";
 import type { KubeObject } from "../kube/kube-object.ts";
 import type { ObjectKey } from "../kube/object-key.ts";
 import type { ResourceKind } from "../kube/resource-kind.ts";
@@ -25,5 +26,10 @@ export async function findOwnedObject<T extends KubeObject>(
   });
   if (isFormer)
     throw new FormerObjectError(`waiting for ${kind.kind} ${key.name} of the previous ${owner.kind} to be deleted`);
+  const claims = found.metadata.ownerReferences?.filter((other) => other.kind === claimKind.kind) ?? [];
+  if (claims.length > 0 && isOwnerless(owner.metadata.name, found)) {
+    const names = claims.map(({ name }) => name).join(", ");
+    throw new FormerObjectError(`waiting for ${kind.kind} ${key.name} to be deleted together with the PVCs ${names}`);
+  }
   throw new ForeignObjectError(kind.kind, key.name, owner.kind);
 }

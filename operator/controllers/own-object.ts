@@ -17,7 +17,7 @@ export function ownObject<T extends KubeObject>({ metadata: { uid } }: Owner, ob
 
 /**
  * Checks whether the operator created the object for a cluster with this name, and the object has no controlling owner.
- * That is the case after a deletion with `--cascade=orphan`.
+ * That is the case after a deletion with `--cascade=orphan`, and for the Secrets that only the retained claims own.
  */
 export function isOwnerless(clusterName: string, { metadata }: KubeObject): boolean {
   const { labels, ownerReferences = [] } = metadata;

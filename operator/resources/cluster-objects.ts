@@ -95,6 +95,12 @@ export type DesiredObject =
       readonly name: string;
       readonly patches: readonly { readonly name: string; readonly patch: object }[];
     }
+  /** The patches for the certificate Secrets that lack a claim among their owners. */
+  | {
+      readonly kind: "SecretOwners";
+      readonly name: string;
+      readonly patches: readonly { readonly name: string; readonly patch: object }[];
+    }
   /** A missing claim that the operator creates in place of the StatefulSet. */
   | { readonly kind: "NewClaim"; readonly name: string; readonly object: Claim }
   /** If `growth` is undefined, the claim is not to be expanded. */

@@ -24,6 +24,7 @@ import { objectNames } from "./object-names.ts";
 import type { ObjectsWithSecrets } from "../tls/observe-member-secrets.ts";
 import { awaitsTakeOverChecks, secretsOfWrongCA } from "../tls/takeover-cas.ts";
 import { usesTls } from "../tls/observe-tls.ts";
+import { desiredSecretOwners } from "../tls/secret-owners.ts";
 import { ownObject } from "../own-object.ts";
 import { canSelectByServingLabel, desiredServingLabels } from "./serving-labels.ts";
 import { managedAccountName } from "../../resources/workload/service-account.ts";
@@ -101,6 +102,7 @@ export function desiredObjects(
     ...desiredServingLabels(cluster, objects, inputs.pods, dependencies.clock.unixMs()),
     ...baseObjects,
     ...desiredClaimRecords(dependencies, cluster, objects, tlsMode),
+    desiredSecretOwners(dependencies, cluster, objects),
   ];
 }
 

@@ -25,6 +25,7 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { applyCertificate, certificateState, removeCertificate } from "../tls/owned-certificates.ts";
 import { ownSecret } from "../tls/certificate-secret.ts";
+import { applySecretOwners } from "../tls/secret-owners.ts";
 import { findOwnedObject } from "../find-owned-object.ts";
 import { ownObject } from "../own-object.ts";
 import { inheritedFrom, withInheritedMetadata } from "../../resources/inherited-metadata.ts";
@@ -68,6 +69,7 @@ function objectState(
 ): ClusterObject["state"] {
   if (desiredObject.kind === "NewClaim") return "Different";
   if (desiredObject.kind === "InheritedMetadata") return desiredObject.patches.length > 0 ? "Different" : "AsWanted";
+  if (desiredObject.kind === "SecretOwners") return desiredObject.patches.length > 0 ? "Unconfirmed" : "AsWanted";
   if (desiredObject.kind === "PersistentVolumeClaim") return desiredObject.growth ? "Different" : "AsWanted";
   if (desiredObject.kind === "ClaimRecord" || desiredObject.kind === "Pod")
     return desiredObject.patch ? "Unconfirmed" : "AsWanted";
@@ -106,6 +108,7 @@ export async function applyOwnedObject(
   const { client, informers } = dependencies;
   if (desiredObject.kind === "NewClaim") return createClaim(dependencies, cluster, desiredObject.object);
   if (desiredObject.kind === "InheritedMetadata") return applyInheritedUpdate(dependencies, cluster, desiredObject);
+  if (desiredObject.kind === "SecretOwners") return applySecretOwners(dependencies, cluster, desiredObject);
   if (desiredObject.kind === "Pod") {
     if (desiredObject.patch)
       informers.pods.remember(await client.mergePatch(podKind, key, desiredObject.patch, SHORT_CALL_LIMITS));
@@ -146,7 +149,9 @@ interface KindCache {
 
 function cacheFor(
   { informers }: ControllerDependencies,
-  { kind }: Exclude<DesiredObject, { readonly kind: "Secret" | "Pod" | "NewClaim" | "InheritedMetadata" }>,
+  {
+    kind,
+  }: Exclude<DesiredObject, { readonly kind: "Secret" | "Pod" | "NewClaim" | "InheritedMetadata" | "SecretOwners" }>,
 ): KindCache {
   switch (kind) {
     case "ServiceAccount":

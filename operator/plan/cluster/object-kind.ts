@@ -12,6 +12,8 @@ export type ObjectKind =
   | "PersistentVolumeClaim"
   /** The entries of `spec.inheritedMetadata` on the existing objects of one kind. */
   | "InheritedMetadata"
+  /** The references by which the claims own the certificate Secrets. */
+  | "SecretOwners"
   /** A claim that the StatefulSet would create without those entries. */
   | "NewClaim"
   /**

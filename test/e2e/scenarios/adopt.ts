@@ -5,6 +5,7 @@ import type { Scenario } from "../harness/scenario.ts";
 import { hashMembers } from "../observer/hash-members.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
+const SECRETS = ["x-kvorum-authority", "x-connection"];
 const DELETION_TIMEOUT_MS = 180_000;
 const SPEC = { replicas: 3, storage: { size: "1Gi" }, image: { pullPolicy: "Never" } } as const;
 
@@ -25,6 +26,9 @@ export const scenario: Scenario = {
     const [{ revision } = { revision: 0 }] = await hashMembers(await cluster.servingMembers());
     const hashes = (await etcdutlHashes(cluster, revision)).join();
     const oldUid = (await test.objects.cluster("x"))?.metadata.uid ?? "";
+    const certificates = async () =>
+      JSON.stringify(await Promise.all(SECRETS.map(async (name) => (await test.objects.secret(name))?.data)));
+    const oldCertificates = await certificates();
     await test.kubectl("delete", "etcdcluster", "x", "--wait=false");
     await waitUntil(
       "the cluster and its pods are gone",
@@ -65,6 +69,7 @@ export const scenario: Scenario = {
       [...claims].every(([name, uid]) => claimsAfter.get(name) === uid),
       "the claims are the same",
     );
+    test.check((await certificates()) === oldCertificates, "the CA and the clients' certificate are the same");
     const hashesAfter = (await etcdutlHashes(cluster, revision)).join();
     test.check(hashesAfter === hashes, `etcdutl's HashKV at ${String(revision)}: ${hashesAfter}, before ${hashes}`);
     await cluster.scale(1);

@@ -29,6 +29,7 @@ export const scenario: Scenario = {
       `its ${String(remainingUids.size)} claims are kept`,
     );
 
+    const hasCA = async (name: string) => (await test.objects.secret(`${name}-kvorum-authority`)) !== undefined;
     test.report(`Delete: deleted in ${await deleteAndWait(test, "drop")}`);
     test.check(await waitForClaimDeletion(test, "drop"), "its claim is deleted");
 
@@ -40,6 +41,11 @@ export const scenario: Scenario = {
       `a final backup was taken: ${backup?.metadata.name ?? ""} ${phase}`,
     );
     test.check(await waitForClaimDeletion(test, "save"), "then its claim is deleted");
+
+    test.check(test.isPlain || (await hasCA("keep")), "the retained claims keep their CA");
+    await test.kubectl("delete", "pvc", "--selector=kvorum.io/cluster=keep", "--timeout=60s");
+    for (const name of ["keep", "drop", "save"])
+      await waitUntil(`the CA of ${name} has gone with its claims`, async () => !(await hasCA(name)) || undefined);
 
     await test.applyKvorum("EtcdCluster", "dead", {
       replicas: 3,

@@ -218,7 +218,7 @@ export class ObjectStore {
     const { namespace = "", name, uid } = object.metadata;
     this.#objects.delete(keyOf(resource, namespace, name));
     const removed = this.#recordChange(resource, "DELETED", object);
-    this.#collectGarbage(uid);
+    this.collectGarbage(uid);
     return removed;
   }
 
@@ -232,14 +232,17 @@ export class ObjectStore {
     return copy;
   }
 
-  /** Deletes the objects whose only owner was the deleted object, as the garbage collector does. */
-  #collectGarbage(uid: string): void {
+  /** Deletes the objects whose only owner is gone, and takes that owner from the others, as the garbage collector does. */
+  collectGarbage(uid: string): void {
     for (const [key, object] of this.#objects) {
       const owners = object.metadata.ownerReferences ?? [];
-      if (owners.length === 0 || !owners.every((owner) => owner.uid === uid)) continue;
+      const ownerReferences = owners.filter((owner) => owner.uid !== uid);
+      if (ownerReferences.length === owners.length) continue;
       const [resource = ""] = key.split("|");
       const { namespace, name } = object.metadata;
-      this.delete({ resource, apiVersion: "", namespace, name, subresource: undefined }, {});
+      if (ownerReferences.length === 0)
+        this.delete({ resource, apiVersion: "", namespace, name, subresource: undefined }, {});
+      else this.#save(resource, "MODIFIED", { ...object, metadata: { ...object.metadata, ownerReferences } });
     }
   }
 }

@@ -8,6 +8,8 @@ import type { DeletePod } from "../../../plan/cluster/step.ts";
 import { FINALIZERS, LABELS } from "../../../types/names.ts";
 import { FormerObjectError } from "../../foreign-object-error.ts";
 import { podFailureReason } from "../../pod-failure-reason.ts";
+import { isRefusal } from "../../step-refusal.ts";
+import { applySecretOwners, desiredSecretOwners } from "../../tls/secret-owners.ts";
 import { orphanedObjects } from "../observe/orphaned-objects.ts";
 import { applyOwnedObject } from "../owned-objects.ts";
 import { markClaim, patchClaim } from "./patch-claim.ts";
@@ -39,6 +41,7 @@ export const OBJECT_STEPS = {
     if (found) await deleteObject(client, claimKind, found.claim, "same-object");
   },
   async RemoveFinalizer(_, context) {
+    await keepSecretsWithClaims(context);
     await failpoint("before-remove-finalizer");
     await setClusterFinalizer(context, false);
   },
@@ -51,6 +54,15 @@ async function deferIfFormerObjectExists(action: () => Promise<void>): Promise<N
   } catch (error) {
     if (error instanceof FormerObjectError) return { cause: error.message };
     throw error;
+  }
+}
+
+/** Covers a cluster that has been paused since an upgrade. A refusal must not block the deletion. */
+async function keepSecretsWithClaims({ dependencies, cluster, objects }: StepContext): Promise<void> {
+  try {
+    await applySecretOwners(dependencies, cluster, desiredSecretOwners(dependencies, cluster, objects));
+  } catch (error) {
+    if (!isRefusal(error)) throw error;
   }
 }
 

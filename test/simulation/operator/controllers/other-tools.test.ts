@@ -207,8 +207,12 @@ async function deleteAndAdopt(
 }
 
 describe("a new cluster that adopts the volumes of a deleted one", () => {
-  test("the cluster keeps the TLS mode Required, and the status reports that clients need the new Secret", async () => {
-    const tls = await deleteAndAdopt({ tls: { mode: "Required" } }, {});
+  test("the cluster keeps the TLS mode Required, and the status reports it if the volumes have lost their CA", async () => {
+    const deleteSecrets = () => {
+      for (const { metadata } of simulation.objects.list("secrets"))
+        simulation.objects.delete("secrets", metadata.name);
+    };
+    const tls = await deleteAndAdopt({ tls: { mode: "Required" } }, {}, deleteSecrets);
     expect(tls).toMatchObject({
       mode: "Required",
       notice: expect.stringContaining("new Secret x-connection") as string,

@@ -8,15 +8,16 @@ export type Cascade = "background" | "foreground" | "orphan";
 const KINDS = Object.keys(RESOURCES) as Resource[];
 
 /** Deletes an object as kubectl and the garbage collector do. The collector finishes before the next reconcile. */
-export function deleteWithCascade({ objects }: Simulation, kind: Resource, name: string, cascade: Cascade): void {
+export function deleteWithCascade({ objects, kube }: Simulation, kind: Resource, name: string, cascade: Cascade): void {
   const { uid } = objects.get(kind, name).metadata;
   objects.delete(kind, name);
   if (cascade === "background") return;
+  if (cascade === "foreground") return kube.store.collectGarbage(uid);
   for (const dependentKind of KINDS) {
     for (const { metadata } of objects.list(dependentKind)) {
       if (metadata.ownerReferences?.some((owner) => owner.uid === uid) !== true) continue;
-      if (cascade === "foreground") objects.delete(dependentKind, metadata.name);
-      else objects.patch(dependentKind, metadata.name, { metadata: { ownerReferences: null } });
+      const others = metadata.ownerReferences.filter((owner) => owner.uid !== uid);
+      objects.patch(dependentKind, metadata.name, { metadata: { ownerReferences: others.length > 0 ? others : null } });
     }
   }
 }

@@ -90,6 +90,26 @@ test("requests a CA from the issuer, and ignores one that a former cluster left 
   expect(simulation.objects.get("certificates", ISSUED_SECRET)["spec"]).toMatchObject({ issuerRef: { name: "next" } });
 });
 
+test("an adopted cluster rotates from the former cluster's CA to the one that the issuer signs for it", async () => {
+  const { metadata, spec } = simulation.cluster();
+  const former = await issueCA(metadata.uid);
+  await simulation.settle({ tls: ISSUER_TLS });
+  await simulation.runUntil("members require TLS", () => simulation.cluster().status?.tls?.mode === "Required");
+  const certificate = clusterSecretData("member-0")["tls.crt"];
+  simulation.objects.delete("clusters", "x");
+  await simulation.runUntil("the cluster is gone", () => !simulation.objects.find("clusters", "x"));
+  const adopting = etcdCluster({ ...spec, tls: ISSUER_TLS, bootstrap: { adopt: metadata.uid } });
+  const { uid } = simulation.objects.create("clusters", adopting).metadata;
+  await simulation.runUntil("it serves before the issuer has signed", () => simulation.cluster().status?.voters === 3);
+  const current = await issueCA(uid);
+  await simulation.runUntil("it rotates", () => simulation.cluster().status?.tls?.authorityChange === "Introducing");
+  const trusted = secretTrustedCAs(clusterSecretData("member-0")).map(({ fingerprint256 }) => fingerprint256);
+  expect([new Set(trusted), clusterSecretData("member-0")["tls.crt"]]).toEqual([
+    new Set([former, current]),
+    certificate,
+  ]);
+});
+
 test("creates no Certificate that would make cert-manager overwrite a foreign Secret", async () => {
   await provideCA({}, { name: ISSUED_SECRET });
   await simulation.settle({ tls: ISSUER_TLS });
