@@ -29,6 +29,13 @@ const SAFE_FIELD_PATTERN = /(^|[- ])(id|took|duration|spent|version|urls|state|l
 const CRASH_LINE = /^( {4}at |FATAL ERROR: )[^"]*$/;
 /** Matches the start of a message about a mistake in the policy. The rest may quote a prefix or a user. */
 const POLICY_MISTAKE = /(limits\[\d+\]|audit\.rules\[\d+\]|cannot use --policy-file)[^\n]*/g;
+/**
+ * Matches a key, a prefix or a user that a message quotes, also if the message is cut off or is itself quoted in JSON.
+ * A member escapes the quotes in a damaged key. It does not in a tenant's name, so the rest of that line goes too.
+ */
+const QUOTED_NAME = /\b(key) \\*"[^"\n]*"?|\b(prefix|user) \\*"[^\n]*/g;
+/** The log fields that may hold the message of any error, including one of Node's that quotes its input. */
+const ERROR_FIELDS: ReadonlySet<string> = new Set(["error", "stack"]);
 /** The reasons of the conditions and events whose message reports such a mistake. */
 const POLICY_REASONS: ReadonlySet<unknown> = new Set(["PolicyInvalid", "PolicyRejected"]);
 /** The fields of a limit or an audit rule that name a tenant. */
@@ -44,14 +51,10 @@ export function redactedLog(
     .slice(-maxLines)
     .flatMap((line) => {
       const entry = parseLogLine(line);
-      if (!entry) return [CRASH_LINE.test(line) ? line : REDACTED];
+      if (!entry) return [CRASH_LINE.test(line) ? redactedText(line) : REDACTED];
       if (!shouldInclude(entry)) return [];
       if (String(entry["msg"]).includes("policy file") && "error" in entry) entry["error"] = REDACTED;
-      const fields = Object.entries(entry).map(([name, value]) => [
-        name,
-        isSafeField(name, value) ? redactedValue(value) : REDACTED,
-      ]);
-      return [JSON.stringify(Object.fromEntries(fields))];
+      return [JSON.stringify(redactedFields(entry))];
     })
     .map((line) => `${line}\n`)
     .join("");
@@ -69,8 +72,8 @@ export function redactedMetrics(metrics: string): string {
 }
 
 /**
- * Redacts the parts of an object in which users and other tools put free text: annotations, environment values, and the
- * prefixes and users of a policy.
+ * Redacts the parts of an object that may hold a client's data, or the free text of users and other tools: damaged keys,
+ * annotations, environment values, and the prefixes and users of a policy.
  */
 export function redactedObject(object: KubeObject): unknown {
   return JSON.parse(JSON.stringify(object), (name, value: unknown) => {
@@ -79,15 +82,17 @@ export function redactedObject(object: KubeObject): unknown {
     if (name === "env" && Array.isArray(value)) return value.map(redactedVariable);
     if (name === "terminated") return redactedTermination(value as { readonly message?: string });
     if ((name === "limits" || name === "rules") && Array.isArray(value)) return value.map(redactedPolicyEntry);
+    if (name === "findings" && Array.isArray(value)) return value.map(redactedFinding);
     if (isAboutPolicyMistake(value)) return { ...value, message: REDACTED };
     return typeof value === "string" ? redactedText(value) : value;
   });
 }
 
-/** Redacts credentials in URLs, mistakes in a policy, and the log line that follows a container's exit code. */
+/** Redacts quoted keys, credentials in URLs, mistakes in a policy, and the log line that follows a program's exit. */
 export function redactedText(text: string): string {
-  return withoutPassword(text)
-    .replaceAll(/(exit code \d+): [^\n]*/g, `$1: ${REDACTED}`)
+  return withoutCredentials(text)
+    .replaceAll(QUOTED_NAME, `$1$2 ${REDACTED}`)
+    .replaceAll(/(exit code \d+|ended with SIG[A-Z]+): [^\n]*/g, `$1: ${REDACTED}`)
     .replaceAll(POLICY_MISTAKE, `$1 ${REDACTED}`);
 }
 
@@ -96,6 +101,10 @@ function redactedPolicyEntry(entry: object): object {
     ...entry,
     ...Object.fromEntries(TENANT_FIELDS.filter((field) => field in entry).map((field) => [field, REDACTED])),
   };
+}
+
+function redactedFinding(finding: object): object {
+  return "key" in finding ? { ...finding, key: REDACTED } : finding;
 }
 
 function isAboutPolicyMistake(value: unknown): value is object {
@@ -119,25 +128,31 @@ function redactedVariable(variable: { readonly value?: string }): object {
   return variable.value === undefined ? variable : { ...variable, value: REDACTED };
 }
 
-/** Redacts the credentials that the URL of a proxy or an endpoint may contain. */
-function withoutPassword(text: string): string {
-  return text.replaceAll(/:\/\/[^\s/@]{1,512}@/g, `://${REDACTED}@`);
+/** Redacts the credentials that the URL of a proxy or an endpoint may contain, in its login or its query. */
+function withoutCredentials(text: string): string {
+  return text
+    .replaceAll(/:\/\/[^\s/"]{1,512}@/g, `://${REDACTED}@`)
+    .replaceAll(/(:\/\/[^\s"?]{1,2048}\?)[^\s"]+/g, `$1${REDACTED}`);
 }
 
-function redactedValue(value: unknown): unknown {
-  return typeof value === "string" ? redactedText(value) : value;
+/** Redacts a field of a log line. Each field of a nested object is judged by its own name. */
+function redactedField(name: string, value: unknown): unknown {
+  if (typeof value === "number" || typeof value === "boolean") return value;
+  if (!SAFE_FIELDS.has(name) && !SAFE_FIELD_PATTERN.test(name)) return REDACTED;
+  if (typeof value === "string")
+    return redactedText(ERROR_FIELDS.has(name) ? value.replace(/"[^]*"/, `"${REDACTED}"`) : value);
+  if (Array.isArray(value)) return value.map((item) => redactedField(name, item));
+  return typeof value === "object" && value !== null ? redactedFields(value) : value;
 }
 
-function isSafeField(name: string, value: unknown): boolean {
-  return (
-    typeof value === "number" || typeof value === "boolean" || SAFE_FIELDS.has(name) || SAFE_FIELD_PATTERN.test(name)
-  );
+function redactedFields(entry: object): object {
+  return Object.fromEntries(Object.entries(entry).map(([name, value]) => [name, redactedField(name, value)]));
 }
 
 function parseLogLine(line: string): Record<string, unknown> | undefined {
   if (!line.startsWith("{")) return undefined;
   try {
-    return JSON.parse(withoutPassword(line)) as Record<string, unknown>;
+    return JSON.parse(line) as Record<string, unknown>;
   } catch {
     return undefined;
   }

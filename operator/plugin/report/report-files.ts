@@ -45,8 +45,10 @@ export async function reportFiles(session: Session, inputs: StatusInputs): Promi
   const report = new Report(session, inputs.cluster);
   const { files, missing } = report;
   const cluster = redactedObject(inputs.cluster) as EtcdCluster;
+  // The summary may break a message into lines, so its inputs are redacted first.
+  const schedules = inputs.schedules?.map(redactedObject) as StatusInputs["schedules"];
   const summary = redactedText(
-    statusText(clusterSummary({ ...inputs, cluster }), inputs.nowMs, (_style, text) => text),
+    statusText(clusterSummary({ ...inputs, cluster, schedules }), inputs.nowMs, (_style, text) => text),
   );
   files.set("status.txt", `kubectl-kvorum ${OPERATOR_VERSION}, ${new Date(inputs.nowMs).toISOString()}\n\n${summary}`);
   for (const [pod, metrics] of inputs.scrapes.texts) files.set(`metrics/${pod}.txt`, redactedMetrics(metrics));
@@ -55,7 +57,7 @@ export async function reportFiles(session: Session, inputs: StatusInputs): Promi
   await report.addObjects();
   for (const pod of inputs.pods ?? []) await report.addLogs(pod, MEMBER_CONTAINER);
   await report.addOperatorLogs();
-  if (missing.length > 0) files.set("missing.txt", `${missing.join("\n")}\n`);
+  if (missing.length > 0) files.set("missing.txt", redactedText(`${missing.join("\n")}\n`));
   for (const line of missing) session.printNote(`warning: ${line}`);
   return files;
 }

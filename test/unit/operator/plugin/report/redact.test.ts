@@ -1,4 +1,6 @@
 import { expect, test } from "vitest";
+import { damageMessage } from "../../../../../operator/plan/cluster/status/damage-condition.ts";
+import { DamageError, printableKey } from "../../../../../server/ports/damage-error.ts";
 import { redactedLog, redactedMetrics, redactedObject } from "../../../../../operator/plugin/report/redact.ts";
 
 test("a log keeps its messages, numbers, IDs and stack frames, and no other text", () => {
@@ -66,4 +68,38 @@ test("redaction removes an object's third-party annotations, environment values,
   );
   expect(text).not.toContain("hidden");
   expect(text).toMatch(/Required.*TOKEN.*@proxy:3128/);
+});
+
+const finding = { file: "/d/000005.ldb", reason: "wrong checksum", key: printableKey('/a "b\\ hidden'), revision: 7 };
+const damageError = new DamageError("read", finding);
+
+test("an object and its events name the damaged file, but not the key", () => {
+  const damage = { findings: [finding] };
+  const status = { members: [{ damage }], conditions: [{ message: damageMessage("x-0", damage) }] };
+  const text = JSON.stringify(redactedObject({ metadata: {}, status }));
+  expect(text).not.toContain("hidden");
+  expect(text).toContain("/d/000005.ldb (wrong checksum, key (redacted), revision 7)");
+});
+
+test.each([
+  ["a member's error", damageError.message],
+  ["an error that is cut off", damageError.message.replace(/hidden.*/, "hidden…")],
+  ["an error in JSON", JSON.stringify({ error: damageError.message })],
+  ["a refusal of a tenant", 'quota exceeded for prefix "/a"hidden/": it uses 3 of 3 keys'],
+  ["the last output of a rehearsal's member", "the member ended with SIGABRT: hidden"],
+  ["a signed URL", "cannot read https://a.blob.example/b?sv=1&sig=hidden now"],
+  ["a password with an at sign", "http://me:a@hidden@proxy:3128"],
+])("%s is redacted in objects and in logs", (_, message) => {
+  const log = JSON.stringify({ level: "warn", msg: message, error: message, stack: message, reason: [message] });
+  const terminated = { message: JSON.stringify({ ok: false, error: { code: "Damaged", message } }) };
+  expect(JSON.stringify(redactedObject({ metadata: {}, message, terminated })) + redactedLog(log)).not.toContain(
+    "hidden",
+  );
+});
+
+test("a logged error loses the input that it quotes, and keeps its stack frames", () => {
+  const stack = `SyntaxError: Unexpected token, "{"hidden":\nhidden}" is not valid JSON\n    at parse (a.js:1)`;
+  const redacted = redactedLog(JSON.stringify({ level: "error", stack, error: { key: "hidden", code: "Damaged" } }));
+  expect(redacted).not.toContain("hidden");
+  expect(redacted).toMatch(/at parse.*Damaged/);
 });
