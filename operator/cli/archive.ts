@@ -2,7 +2,7 @@ import { InvalidArgumentError, type Command } from "commander";
 import type { ArchiveFlags } from "../backup/archive/archive-command.ts";
 import type { ArchiveVerifyFlags } from "../backup/archive/archive-verify-command.ts";
 import { durationMs } from "../types/schema/duration.ts";
-import { PORTS } from "../types/names.ts";
+import { POD_UID_VARIABLE, PORTS } from "../types/names.ts";
 import { addStoreLocationFlags, runJobCommand, WORK_FOLDER } from "./store-flags.ts";
 import type { Terminal } from "./terminal.ts";
 
@@ -25,7 +25,7 @@ export function addArchiveCommand(program: Command, { out }: Terminal): void {
       const stop = new AbortController();
       for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
       await runArchiver(
-        { ...flags, periodMs, retentionMs },
+        { ...flags, periodMs, retentionMs, podUid: process.env[POD_UID_VARIABLE] },
         (line) => out(`${new Date().toISOString()} ${line}\n`),
         stop.signal,
       );

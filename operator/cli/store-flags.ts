@@ -4,7 +4,7 @@ import type { StoreFlags } from "../backup/store/open-store.ts";
 import type { JobEnvironment } from "../backup/job/job-result.ts";
 import { JobFailedError } from "./job-failed-error.ts";
 import type { Terminal } from "./terminal.ts";
-import { PROGRESS_PORT_VARIABLE, SPACE_LIMIT_VARIABLE } from "../types/names.ts";
+import { POD_UID_VARIABLE, PROGRESS_PORT_VARIABLE, SPACE_LIMIT_VARIABLE } from "../types/names.ts";
 
 /** Buffers count against the heap's growth, so the operator's setting would collect after every few MB of a snapshot. */
 const JOB_HEAP_GROWING_PERCENT = 100;
@@ -75,6 +75,7 @@ export async function runJobCommand<F extends StoreFlags>(
       log,
       resultFile: flags.resultFile,
       progressPort: Number(process.env[PROGRESS_PORT_VARIABLE]) || undefined,
+      podUid: process.env[POD_UID_VARIABLE],
       spaceLimitBytes: Number(process.env[SPACE_LIMIT_VARIABLE]) || undefined,
     });
     if (exitCode !== 0) throw new JobFailedError(exitCode);

@@ -3,7 +3,7 @@ import { keyText } from "../kube/object-key.ts";
 import type { WorkResult } from "../kube/work-queue.ts";
 import { DEADLINE_EXTENSION_SECONDS } from "../types/jobs/job-deadline.ts";
 import { parseJobProgress, type JobProgress } from "../types/jobs/job-progress.ts";
-import { ANNOTATIONS, LABELS, PORTS, PROGRESS_PORT_VARIABLE } from "../types/names.ts";
+import { ANNOTATIONS, LABELS, POD_UID_HEADER, PORTS, PROGRESS_PORT_VARIABLE } from "../types/names.ts";
 import type { StoredJob } from "./backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 import { BY_CLUSTER } from "./informers.ts";
@@ -42,15 +42,17 @@ export class JobProgressController {
 
   async #request({ metadata: { namespace = "", uid, labels } }: StoredJob): Promise<JobProgress | undefined> {
     const { informers, requestPeer } = this.#dependencies;
-    const ip = informers.pods
+    const pod = informers.pods
       .byIndex(BY_CLUSTER, keyText({ namespace, name: labels?.[LABELS.cluster] ?? "" }))
       .filter(({ metadata }) => metadata.ownerReferences?.some((owner) => owner.uid === uid))
       // A pod is Pending while an init container works.
-      .find(({ status }) => status?.phase === "Running" || status?.phase === "Pending")?.status?.podIP;
-    if (ip === undefined) return undefined;
+      .find(({ status }) => status?.phase === "Running" || status?.phase === "Pending");
+    const ip = pod?.status?.podIP;
+    if (!pod || ip === undefined) return undefined;
     const url = `http://${ip.includes(":") ? `[${ip}]` : ip}:${String(PORTS.health)}/progress`;
     // The pod may be between two containers, or behind a NetworkPolicy.
-    const response = await requestPeer(url, { timeoutMs: REQUEST_TIMEOUT_MS }).catch(() => undefined);
+    const headers = { [POD_UID_HEADER]: pod.metadata.uid };
+    const response = await requestPeer(url, { headers, timeoutMs: REQUEST_TIMEOUT_MS }).catch(() => undefined);
     return parseJobProgress(response?.text);
   }
 

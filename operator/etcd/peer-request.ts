@@ -18,6 +18,7 @@ const MAX_SOCKETS = 4;
 export interface PeerRequestOptions {
   /** The JSON body of a POST. Without a body, the request is a GET. */
   readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
   /** The client certificate and the trusted CAs for an https URL. */
   readonly tls?: ClientTls | undefined;
@@ -48,9 +49,9 @@ export function withPeerTls(sendRequest: PeerRequest, tls: PeerRequestOptions["t
 }
 
 /** The network implementation of `PeerRequest`. It does not follow redirects. */
-export const peerRequest: PeerRequest = (url, { body, timeoutMs, tls, inspectServer }) => {
+export const peerRequest: PeerRequest = (url, { body, headers: ownHeaders, timeoutMs, tls, inspectServer }) => {
   return new Promise((resolve, reject) => {
-    const headers = body === undefined ? {} : { "content-type": "application/json" };
+    const headers = { ...ownHeaders, ...(body !== undefined && { "content-type": "application/json" }) };
     const method = body === undefined ? "GET" : "POST";
     const request = createRequest(url, { method, headers, ...(inspectServer && { rejectUnauthorized: false }) }, tls);
     if (inspectServer)

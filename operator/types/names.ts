@@ -431,5 +431,9 @@ export const LEASE_NAME = "kvorum-operator";
 /** The variable that gives a Job the limit of its ephemeral storage in bytes, which its file system does not show. */
 export const SPACE_LIMIT_VARIABLE = "KVORUM_SPACE_LIMIT";
 
+/** The variable that gives a Job or an archiver the UID of its pod, and the header in which a caller must name it. */
+export const POD_UID_VARIABLE = "KVORUM_POD_UID";
+export const POD_UID_HEADER = "kvorum-pod-uid";
+
 /** The variable that makes a Job serve its progress on a port. */
 export const PROGRESS_PORT_VARIABLE = "KVORUM_PROGRESS_PORT";

@@ -1,9 +1,10 @@
 import { once } from "node:events";
-import { createServer, type Server } from "node:http";
+import type { Server } from "node:http";
 import { join } from "node:path";
 import { changeFeed } from "../../etcd/change-feed.ts";
 import { toJobError } from "../job/job-error.ts";
 import { createJobDependencies } from "../job/job-dependencies.ts";
+import { createStatusServer, isLocal } from "../job/status-server.ts";
 import { openStore, type StoreFlags } from "../store/open-store.ts";
 import { ArchiveStore } from "./archive-store.ts";
 import { Archiver } from "./archiver.ts";
@@ -18,6 +19,8 @@ export interface ArchiveFlags extends StoreFlags, Timeline {
   readonly periodMs: number;
   readonly retentionMs: number;
   readonly port: number;
+  /** The UID of the pod, by which the operator identifies itself on that port. */
+  readonly podUid?: string | undefined;
 }
 
 /** Runs an archiver, which continuously copies a cluster's changes to a backup store, until `signal` aborts. */
@@ -38,7 +41,7 @@ export async function runArchiver(
   const store = new ArchiveStore(() => openStore(flags, dependencies), flags.encryptionKeyFile, dependencies);
   const timeline = { namespace, cluster, clusterUid, clusterId };
   const archiver = new Archiver({ timeline, feed, store, periodMs, retentionMs, log });
-  const server = createStateServer(archiver).listen(flags.port);
+  const server = createStateServer(archiver, flags.podUid).listen(flags.port);
   await once(server, "listening");
   try {
     await archiver.run(signal);
@@ -50,16 +53,16 @@ export async function runArchiver(
 }
 
 /**
- * Creates the archiver's HTTP server. The port has no authentication, so the server exposes only the archive's state,
- * such as revisions and times. It reads the store for one request at a time.
+ * Creates the archiver's HTTP server, which reports the archive's state. It reads the store only for a port-forward,
+ * and for one request at a time.
  */
-function createStateServer(archiver: Archiver): Server {
+export function createStateServer(archiver: Archiver, podUid: string | undefined): Server {
   let isBusy = false;
-  return createServer((request, response) => {
+  return createStatusServer(podUid, (request, response) => {
     const reply = (status: number, body: object): void => void response.writeHead(status).end(JSON.stringify(body));
     const timeMs = /^\/revision\/(\d{1,13})$/.exec(request.url ?? "")?.[1];
     if (request.url === "/state") return reply(200, archiver.state());
-    if (timeMs === undefined) return reply(request.url === "/livez" ? 200 : 404, {});
+    if (timeMs === undefined || !isLocal(request)) return reply(404, {});
     if (isBusy) return reply(429, { message: "the archiver is answering another request: try again" });
     isBusy = true;
     void archiver

@@ -21,6 +21,8 @@ export interface JobEnvironment {
   readonly resultFile?: string | undefined;
   /** The port on which the operator asks for the progress. */
   readonly progressPort?: number | undefined;
+  /** The UID of the pod, by which the operator identifies itself on that port. */
+  readonly podUid?: string | undefined;
   /** The limit of the pod's ephemeral storage, if the work folder counts against it. */
   readonly spaceLimitBytes?: number | undefined;
 }

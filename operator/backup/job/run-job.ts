@@ -27,8 +27,7 @@ export async function runJob(flags: StoreFlags, environment: JobEnvironment, job
     // Exit explicitly, because the stalled work cannot be canceled and would keep the process alive.
     void finish(failedResult(error)).then((exitCode) => process.exit(exitCode));
   });
-  const { progressPort, log } = environment;
-  using _ = progressPort === undefined ? undefined : serveProgress(progressPort, () => watchdog.progress, log);
+  using _ = serveProgress(environment, () => watchdog.progress);
   return await finish(await executeJob(flags, watchdog.dependencies, job).finally(() => watchdog.stop()));
 }
 

@@ -7,7 +7,7 @@ import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import { archiverDeployment, type ArchiverInputs } from "../../resources/backup/archiver-deployment.ts";
 import type { ArchiverState } from "../../types/backup/archive-schema.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
-import { archiverName, archiverSelector, hostUrl, PORTS } from "../../types/names.ts";
+import { archiverName, archiverSelector, hostUrl, POD_UID_HEADER, PORTS } from "../../types/names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { findOwnedObject } from "../find-owned-object.ts";
 import { ForeignObjectError, FormerObjectError } from "../foreign-object-error.ts";
@@ -124,7 +124,8 @@ async function fetchArchiverState(
   if (!ip || problem !== undefined)
     return notRunning(`the pod of ${deployment} is not running: ${problem ?? "it is starting"}`);
   try {
-    const { text } = await requestPeer(`${hostUrl(ip, PORTS.metrics)}/state`, { timeoutMs: STATE_TIMEOUT_MS });
+    const options = { headers: { [POD_UID_HEADER]: pod.metadata.uid }, timeoutMs: STATE_TIMEOUT_MS };
+    const { text } = await requestPeer(`${hostUrl(ip, PORTS.metrics)}/state`, options);
     const state = JSON.parse(text) as ArchiverState;
     return state.archive.clusterID === archivedClusterId(cluster)
       ? { state }

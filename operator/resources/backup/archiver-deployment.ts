@@ -9,7 +9,7 @@ import type { Platform } from "../platform.ts";
 import { nodeFailureTolerations } from "../pod/node-failure-tolerations.ts";
 import { withPodMetadata } from "../pod/pod-metadata.ts";
 import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
-import { jobResources, storeJobPod } from "../jobs/store-job-pod.ts";
+import { jobResources, POD_UID_ENV, storeJobPod } from "../jobs/store-job-pod.ts";
 import { TLS_FOLDER } from "../tls/tls-mode.ts";
 import { ownerReference } from "../owned-metadata.ts";
 
@@ -96,7 +96,11 @@ function podSpec({ schedule, cluster, store }: ArchiverInputs, platform: Platfor
     { name: "archiver", command, store, access, cluster: cluster.spec, resources: jobResources(store) },
     platform,
   );
-  const containers = pod.containers.map((container) => ({ ...container, ...STATE_PORT_AND_PROBE }));
+  const containers = pod.containers.map((container) => ({
+    ...container,
+    ...STATE_PORT_AND_PROBE,
+    env: [...(container.env ?? []), POD_UID_ENV],
+  }));
   const tolerations = nodeFailureTolerations(pod.tolerations);
   return { ...pod, restartPolicy: "Always", terminationGracePeriodSeconds: 30, tolerations, containers };
 }

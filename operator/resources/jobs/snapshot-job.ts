@@ -2,6 +2,7 @@ import type { JobSpace } from "../../types/jobs/job-space.ts";
 import { LABELS, PORTS, PROGRESS_PORT_VARIABLE, RESTORE_COMPONENT, SPACE_LIMIT_VARIABLE } from "../../types/names.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { Container, Job, PodSpec, Volume, VolumeMount } from "../kubernetes-objects.ts";
+import { POD_UID_ENV } from "./store-job-pod.ts";
 
 const SCRATCH_VOLUME = "scratch";
 /** GKE does not provision a smaller Hyperdisk, and does not round a claim up. */
@@ -23,7 +24,12 @@ function withVariables(container: Container, { minBytes, limitBytes }: JobSpace)
   const limit = isExempt || limitBytes === undefined ? [] : [{ name: SPACE_LIMIT_VARIABLE, value: String(limitBytes) }];
   return {
     ...container,
-    env: [...(container.env ?? []), { name: PROGRESS_PORT_VARIABLE, value: String(PORTS.health) }, ...limit],
+    env: [
+      ...(container.env ?? []),
+      { name: PROGRESS_PORT_VARIABLE, value: String(PORTS.health) },
+      POD_UID_ENV,
+      ...limit,
+    ],
   };
 }
 

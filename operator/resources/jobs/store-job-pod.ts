@@ -1,3 +1,4 @@
+import { POD_UID_VARIABLE } from "../../types/names.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { PodSecurity, PodSpec, Resources, Volume } from "../kubernetes-objects.ts";
@@ -33,6 +34,9 @@ export interface StorePodInputs {
  */
 const DISABLE_NODE_ROLE_ENV = [{ name: "AWS_EC2_METADATA_DISABLED", value: "true" }] as const;
 const DEFAULT_RESOURCES = { requests: { cpu: "50m", memory: "128Mi" } } as const;
+
+/** Tells a container that serves its state which callers to answer. */
+export const POD_UID_ENV = { name: POD_UID_VARIABLE, valueFrom: { fieldRef: { fieldPath: "metadata.uid" } } } as const;
 
 /** Returns the requests and limits that a store sets for its Jobs. */
 export function jobResources({ spec }: EtcdBackupStore): Resources | undefined {
