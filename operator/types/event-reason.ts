@@ -41,7 +41,7 @@ export const EVENT_REASONS = {
   ObjectsAdopted: { type: "Normal", meaning: "the objects that an earlier EtcdCluster left behind were adopted" },
   TlsChanged: {
     type: "Warning",
-    meaning: "an adopted cluster may have another CA or TLS mode than its clients expect",
+    meaning: "the CA is being replaced, or an adopted cluster may have another CA or TLS mode than its clients expect",
   },
   MemberRemoved: { type: "Normal", meaning: "a member was removed" },
   ReplaceStarted: { type: "Normal", meaning: "a learner was added to replace a member that lost its disk" },

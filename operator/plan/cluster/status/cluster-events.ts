@@ -85,7 +85,12 @@ function faultEvents(previousStatus: EtcdClusterStatus, newStatus: EtcdClusterSt
 }
 
 function tlsEvents(previousStatus: EtcdClusterStatus, { tls }: EtcdClusterStatus): readonly EventEntry[] {
-  return tls?.notice === undefined || tls.notice === previousStatus.tls?.notice ? [] : [["TlsChanged", tls.notice]];
+  const { notice, authorityChange } = previousStatus.tls ?? {};
+  const events: EventEntry[] = [];
+  if (tls?.notice !== undefined && tls.notice !== notice) events.push(["TlsChanged", tls.notice]);
+  if (tls?.authorityChange === "Introducing" && authorityChange !== "Introducing")
+    events.push(["TlsChanged", "the CA is being replaced: restart the applications that read ca.crt only at startup"]);
+  return events;
 }
 
 function growthEvents(observation: Observation, { autoGrowSize }: EtcdClusterStatus): readonly EventEntry[] {

@@ -110,6 +110,7 @@ test.each([
   ["DataDamaged", {}, damageSince("1")],
   ["DataDamaged", damageSince("1"), damageSince("2")],
   ["MemberImpaired", QUORUM, { ...QUORUM, ...IMPAIRED }],
+  ["TlsChanged", { tls: { authorityChange: "Announcing" } }, { tls: { authorityChange: "Introducing" } }],
   ["TlsChanged", { tls: { notice: "a" } }, { tls: { notice: "b" } }],
   ["QuorumLost", QUORUM, NO_QUORUM],
   ["QuorumLost", having("QuorumHealthy", "False", "RolloutInProgress"), NO_QUORUM],
