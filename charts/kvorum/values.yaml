@@ -4,8 +4,8 @@ watchNamespaces: [default]
 # Watch all namespaces. The operator then gets a ClusterRole and can read every Secret in the Kubernetes cluster.
 watchAllNamespaces: false
 # Reject a helm upgrade that would leave an EtcdCluster outside watchNamespaces. On Kubernetes 1.30 and later, also warn
-# when a Kvorum object is applied in an unwatched namespace, and reject the deletion of a watched namespace. Disable
-# this if you run several operators.
+# when a Kvorum object is applied in an unwatched namespace, and reject the deletion of a namespace that has an
+# EtcdCluster or is in watchNamespaces. Disable this if you run several operators.
 guardNamespaces: true
 
 # The DNS domain of the Kubernetes cluster, used in the members' certificates.
@@ -86,25 +86,28 @@ certManager:
   enabled: false
 
 podMonitor:
-  # Create PodMonitors for the operator and the members. Requires the Prometheus Operator's CRDs. Prometheus can reach
-  # the members from the namespace monitoring and from namespaces labeled kvorum.io/monitoring=true, unless
-  # spec.access.metrics lists other sources.
-  enabled: false
+  # Create PodMonitors for the operator and the members. If this is null, it is on when Kubernetes has the Prometheus
+  # Operator's CRDs. Prometheus can reach the members from the namespace monitoring and from namespaces labeled
+  # kvorum.io/monitoring=true, unless spec.access.metrics lists other sources.
+  enabled: null
+  # Labels by which Prometheus selects them. If there are none and enabled is null, helm install and helm upgrade take
+  # them from the selectors of the existing Prometheus objects. That needs rbac.create and rbac.aggregate.
   labels: {}
   interval: 30s
 
 prometheusRule:
-  # Create a PrometheusRule with the alerts in files/alerts.yaml. Requires the Prometheus Operator's CRDs. The alerts
-  # expect the labels that podMonitor sets.
-  enabled: false
-  # Labels of the PrometheusRule, by which Prometheus selects it.
+  # Create a PrometheusRule with the alerts in files/alerts.yaml. If this is null, it is on when Kubernetes has the
+  # Prometheus Operator's CRDs. The alerts expect the labels that podMonitor sets.
+  enabled: null
+  # Labels by which Prometheus selects the PrometheusRule. They default as those of podMonitor do.
   labels: {}
   # Labels to add to every alert, for routing.
   alertLabels: {}
   # The names of alerts to leave out, such as KvorumBackupTooOld.
   disabled: []
-  # KvorumBackupTooOld fires when a cluster's newest backup is older than this.
-  maxBackupAgeHours: 26
+  # KvorumBackupTooOld fires when a cluster's newest backup is older than this. If this is null, it follows each
+  # cluster's schedules.
+  maxBackupAgeHours: null
   # The address of the manual's folder, for the alerts' runbook links. A released chart points to its release.
   docsUrl: docs
 

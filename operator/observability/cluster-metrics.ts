@@ -17,6 +17,8 @@ export interface ClusterSample {
   readonly standbySyncSeconds?: number;
   /** Unix time of the newest backup that has been verified. */
   readonly lastBackupSeconds?: number;
+  /** Unix time at which the next backup after that one is due. */
+  readonly backupDueSeconds?: number;
   /** Unix time at which the cluster's oldest backup schedule was created. */
   readonly scheduleCreatedSeconds?: number;
   /** How long the cluster may have had writes that are not yet in its archive, the continuous backup of its changes. */
@@ -92,6 +94,11 @@ export class ClusterMetrics {
       "kvorum_cluster_last_backup_timestamp_seconds",
       "Unix time of the latest verified backup.",
       (sample) => sample.lastBackupSeconds,
+    );
+    addClusterGauge(
+      "kvorum_cluster_backup_due_timestamp_seconds",
+      "Unix time at which a schedule first calls for a backup after the latest verified one. Without a schedule, a day after it.",
+      (sample) => sample.backupDueSeconds,
     );
     addClusterGauge(
       "kvorum_cluster_backup_schedule_created_timestamp_seconds",

@@ -1,4 +1,4 @@
-# The alerts of prometheusRule.enabled. This file is also a plain Prometheus rule file.
+# The alerts of the chart's PrometheusRule. This file is also a plain Prometheus rule file.
 # A member's series have the job etcd/NAMESPACE/CLUSTER. Every alert has the labels namespace and cluster.
 # The comment after an alert's name goes into the table of docs/operator/alerts.md.
 groups:
@@ -51,6 +51,19 @@ groups:
           summary: Member {{ $labels.pod }} of EtcdCluster {{ $labels.cluster }} is down.
           description: The member serves no linearizable reads, or Prometheus cannot scrape it.
           runbook_url: docs/operator/alerts.md#kvorummemberdown
+
+      # KvorumMemberDown covers a target that Prometheus knows and cannot reach.
+      - alert: KvorumMembersNotScraped # Members are ready, but are no targets of Prometheus
+        expr: |
+          max by (namespace, cluster) (kvorum_cluster_ready_members) > 0
+          unless on (namespace, cluster) label_replace(up{job=~"etcd/.+/.+"}, "cluster", "$1", "job", "etcd/.+/(.+)")
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Prometheus does not scrape the members of EtcdCluster {{ $labels.cluster }}.
+          description: The alerts that use the members' metrics cannot fire.
+          runbook_url: docs/operator/alerts.md#kvorummembersnotscraped
 
       # The window also catches a member that is impaired again and again. KvorumNoLeader covers a whole cluster.
       - alert: KvorumMemberImpaired # A member is impaired at least every two minutes
@@ -237,12 +250,14 @@ groups:
           runbook_url: docs/runbooks/backup-failed.md
 
       # Until the first backup has succeeded, the age counts from the creation of the first schedule.
-      - alert: KvorumBackupTooOld # No backup has succeeded for 26 hours
+      # The chart's maxBackupAgeHours replaces the line with the due time.
+      - alert: KvorumBackupTooOld # A backup has been due for two hours
         expr: |
           time() - max by (namespace, cluster) (
             kvorum_cluster_last_backup_timestamp_seconds
             or kvorum_cluster_backup_schedule_created_timestamp_seconds
-          ) > 26 * 3600
+          )
+          and on (namespace, cluster) kvorum_cluster_backup_due_timestamp_seconds < time() - 2 * 3600
           unless on (namespace, cluster) kvorum_cluster_wanted_members == 0
         for: 5m
         labels:

@@ -165,3 +165,41 @@ true
   verbs: [get, create, patch, delete]
 {{- end }}
 {{- end -}}
+
+{{/*
+Not empty if the chart creates the objects of one of the Prometheus Operator's kinds. Takes a dict with the root context,
+the kind and its values. Unless `enabled` decides, that is so if Kubernetes has the kind.
+*/}}
+{{- define "kvorum.monitors" -}}
+{{- if kindIs "bool" .values.enabled -}}
+{{- if .values.enabled }}true{{ end -}}
+{{- else if .root.Capabilities.APIVersions.Has (printf "monitoring.coreos.com/v1/%s" .kind) -}}
+true
+{{- end -}}
+{{- end -}}
+
+{{- define "kvorum.hasPodMonitors" -}}
+{{- include "kvorum.monitors" (dict "root" . "kind" "PodMonitor" "values" .Values.podMonitor) -}}
+{{- end -}}
+
+{{- define "kvorum.hasRules" -}}
+{{- include "kvorum.monitors" (dict "root" . "kind" "PrometheusRule" "values" .Values.prometheusRule) -}}
+{{- end -}}
+
+{{/*
+The labels by which Prometheus selects an object, as JSON. Takes a dict with the root context, the object's values and
+the name of the selector in a Prometheus. Without labels in the values, they come from the existing Prometheus objects,
+because kube-prometheus-stack ignores whatever lacks its label. A user who may create no ClusterRole may not list those
+either, and objects that were enabled explicitly keep the labels that they have.
+*/}}
+{{- define "kvorum.selectedLabels" -}}
+{{- $labels := deepCopy (.values.labels | default dict) -}}
+{{- $mayList := and .root.Values.rbac.create .root.Values.rbac.aggregate -}}
+{{- $isDetected := and (empty $labels) (not (kindIs "bool" .values.enabled)) -}}
+{{- if and $isDetected $mayList (.root.Capabilities.APIVersions.Has "monitoring.coreos.com/v1/Prometheus") -}}
+{{- range (lookup "monitoring.coreos.com/v1" "Prometheus" "" "").items -}}
+{{- $_ := merge $labels (dig "spec" $.selector "matchLabels" dict .) -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $labels -}}
+{{- end -}}

@@ -1,6 +1,7 @@
 {{- /* Only an explicit false turns the guard off. */}}
-{{- $isGuarded := and (ne (toString .Values.guardNamespaces) "false") (not (include "kvorum.watchesAll" .)) }}
-{{- if and $isGuarded .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
+{{- $isGuarded := ne (toString .Values.guardNamespaces) "false" }}
+{{- $hasList := not (include "kvorum.watchesAll" .) }}
+{{- if and $isGuarded $hasList .Release.IsUpgrade (.Capabilities.APIVersions.Has "kvorum.io/v1alpha1/EtcdCluster") }}
 {{- range (lookup "kvorum.io/v1alpha1" "EtcdCluster" "" "").items }}
 {{- if not (has .metadata.namespace $.Values.watchNamespaces) }}
 {{- fail (printf "the operator would not watch EtcdCluster %s/%s: add its namespace to watchNamespaces, or set watchAllNamespaces" .metadata.namespace .metadata.name) }}
@@ -10,6 +11,44 @@
 {{- if and $isGuarded (semverCompare ">=1.30.0-0" .Capabilities.KubeVersion.Version) }}
 {{- $name := printf "%s.%s" (include "kvorum.fullname" .) .Release.Namespace }}
 {{- $release := printf "Helm release %s in namespace %s" .Release.Name .Release.Namespace }}
+---
+# Deleting a namespace deletes the PVCs in it, whatever the deletionPolicy. The API server evaluates this policy once
+# for each EtcdCluster in the namespace.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: clusters.{{ $name }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
+spec:
+  failurePolicy: Ignore
+  paramKind:
+    apiVersion: kvorum.io/v1alpha1
+    kind: EtcdCluster
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [DELETE]
+        resources: [namespaces]
+  validations:
+    {{- /* A listed namespace has a policy of its own, whose message has the further steps. */}}
+    - expression: {{ ternary (printf "request.name in %s" (toJson .Values.watchNamespaces)) "false" $hasList | quote }}
+      messageExpression: >-
+        'deleting this namespace would delete the data of EtcdCluster ' + params.metadata.name +
+        ' without a final backup: delete that EtcdCluster first (see docs/operator/install.md#removing-a-namespace)'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: clusters.{{ $name }}
+  {{- include "kvorum.metadata" (dict "root" $) | nindent 2 }}
+spec:
+  policyName: clusters.{{ $name }}
+  paramRef:
+    selector: {}
+    parameterNotFoundAction: Allow
+  validationActions: [Deny]
+{{- if $hasList }}
 ---
 # The operator cannot see objects in unwatched namespaces, so it cannot report in their status that it ignores them.
 apiVersion: admissionregistration.k8s.io/v1
@@ -60,5 +99,6 @@ metadata:
 spec:
   policyName: {{ $policy }}.{{ $name }}
   validationActions: [{{ $action }}]
+{{- end }}
 {{- end }}
 {{- end }}

@@ -1,10 +1,11 @@
-{{- if .Values.podMonitor.enabled }}
+{{- if include "kvorum.hasPodMonitors" . }}
+{{- $labels := include "kvorum.selectedLabels" (dict "root" $ "values" .Values.podMonitor "selector" "podMonitorSelector") | fromJson }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ include "kvorum.fullname" . }}
   namespace: {{ .Release.Namespace }}
-  {{- include "kvorum.metadata" (dict "root" $ "labels" .Values.podMonitor.labels) | nindent 2 }}
+  {{- include "kvorum.metadata" (dict "root" $ "labels" $labels) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -21,7 +22,7 @@ kind: PodMonitor
 metadata:
   name: {{ include "kvorum.fullname" . }}-members
   namespace: {{ .Release.Namespace }}
-  {{- include "kvorum.metadata" (dict "root" $ "labels" .Values.podMonitor.labels) | nindent 2 }}
+  {{- include "kvorum.metadata" (dict "root" $ "labels" $labels) | nindent 2 }}
 spec:
   namespaceSelector:
     {{- if not (include "kvorum.watchesAll" .) }}

@@ -1,5 +1,6 @@
-{{- if .Values.prometheusRule.enabled }}
+{{- if include "kvorum.hasRules" . }}
 {{- $values := .Values.prometheusRule }}
+{{- $labels := include "kvorum.selectedLabels" (dict "root" $ "values" $values "selector" "ruleSelector") | fromJson }}
 {{- $group := first (.Files.Get "files/alerts.yaml" | fromYaml).groups }}
 {{- $disabled := $values.disabled | default list }}
 {{- $names := list }}
@@ -9,9 +10,8 @@
   {{- if not (has .alert $disabled) }}
     {{- $page := trimPrefix "docs/" .annotations.runbook_url }}
     {{- $_ := set .annotations "runbook_url" (printf "%s/%s" ($values.docsUrl | default "docs" | trimSuffix "/") $page) }}
-    {{- if eq .alert "KvorumBackupTooOld" }}
-      {{- $hours := required "set prometheusRule.maxBackupAgeHours" $values.maxBackupAgeHours }}
-      {{- $_ := set . "expr" (replace "26 * 3600" (printf "%v * 3600" $hours) .expr) }}
+    {{- if and (eq .alert "KvorumBackupTooOld") $values.maxBackupAgeHours }}
+      {{- $_ := set . "expr" (regexReplaceAll "and on .*_backup_due_.*" .expr (printf "> %v * 3600" $values.maxBackupAgeHours)) }}
     {{- end }}
     {{- $_ := set . "labels" (merge (dict) ($values.alertLabels | default dict) .labels) }}
     {{- $rules = append $rules . }}
@@ -27,7 +27,7 @@ kind: PrometheusRule
 metadata:
   name: {{ include "kvorum.fullname" . }}
   namespace: {{ .Release.Namespace }}
-  {{- include "kvorum.metadata" (dict "root" $ "labels" $values.labels) | nindent 2 }}
+  {{- include "kvorum.metadata" (dict "root" $ "labels" $labels) | nindent 2 }}
 spec:
   groups:
     - name: {{ $group.name }}

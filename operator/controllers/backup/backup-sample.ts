@@ -6,6 +6,10 @@ import { findCondition } from "../../types/condition.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { BY_CLUSTER_REF } from "./backup-indexes.ts";
+import { scheduleTimes } from "./schedule-times.ts";
+
+/** How long a backup suffices if no schedule says otherwise. */
+const DEFAULT_INTERVAL_MS = 24 * 3600 * 1000;
 
 /**
  * Computes the metric values for a cluster's backups, its archive (the stored log of its changes) and its rehearsals
@@ -26,13 +30,27 @@ export function backupSample(
   const rehearsalTimesMs = schedules
     .flatMap((schedule) => schedule.status?.lastRehearsal?.time ?? [])
     .map((time) => Date.parse(time));
+  const dueMs = backupDueMs(lastBackup, schedules);
   return {
+    ...(dueMs !== undefined && { backupDueSeconds: dueMs / 1000 }),
     ...(lastBackup && { lastBackupSeconds: Date.parse(lastBackup.time) / 1000 }),
     ...(creationTimesMs.length > 0 && { scheduleCreatedSeconds: Math.min(...creationTimesMs) / 1000 }),
     ...(lags.length > 0 && { archiveLagSeconds: Math.max(...lags) }),
     ...(restorable && { restorable }),
     ...(rehearsalTimesMs.length > 0 && { lastRehearsalSeconds: Math.max(...rehearsalTimesMs) / 1000 }),
   };
+}
+
+/** Returns when the next backup is due. A schedule that is suspended or invalid must not silence the alert. */
+function backupDueMs(lastBackup: LastBackup | undefined, schedules: readonly EtcdBackupSchedule[]): number | undefined {
+  const lastMs = lastBackup && Date.parse(lastBackup.time);
+  if (schedules.length === 0) return lastMs === undefined ? undefined : lastMs + DEFAULT_INTERVAL_MS;
+  const dueTimesMs = schedules.map(({ metadata, spec }) => {
+    const fromMs = Math.max(lastMs ?? 0, Date.parse(metadata.creationTimestamp ?? "") || 0);
+    const times = scheduleTimes(spec, fromMs, fromMs);
+    return times.kind === "Times" ? times.nextMs : fromMs + DEFAULT_INTERVAL_MS;
+  });
+  return Math.min(...dueTimesMs);
 }
 
 /**

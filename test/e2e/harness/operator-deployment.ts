@@ -35,7 +35,8 @@ export class OperatorDeployment {
       "--create-namespace",
       `--set=image.repository=${image.slice(0, colon)},image.tag=${image.slice(colon + 1)},image.pullPolicy=Never`,
       `--set-string=podAnnotations.installed-at=${new Date().toISOString()}`,
-      "--set=certManager.enabled=true,watchAllNamespaces=true",
+      // A scenario ends by deleting its namespace with everything in it, which the guard would refuse.
+      "--set=certManager.enabled=true,watchAllNamespaces=true,guardNamespaces=false",
       "--set-json=extraEnv=[]",
     );
   }
@@ -62,9 +63,10 @@ export class OperatorDeployment {
   }
 
   /** Restarts the operator with permissions in only these namespaces, or in all namespaces if the list is undefined. */
-  watchNamespaces(namespaces: readonly string[] | undefined): Promise<void> {
+  watchNamespaces(namespaces: readonly string[] | undefined, isGuarded = namespaces !== undefined): Promise<void> {
     const namespacesValue = namespaces ? `,watchNamespaces=${JSON.stringify(namespaces)}` : "";
-    return this.#upgradeWithValues(`watchAllNamespaces=${String(!namespaces)}${namespacesValue}`);
+    const guard = `guardNamespaces=${String(isGuarded)}`;
+    return this.#upgradeWithValues(`watchAllNamespaces=${String(!namespaces)},${guard}${namespacesValue}`);
   }
 
   async #upgradeWithValues(values: string): Promise<void> {

@@ -21,12 +21,23 @@ export const scenario: Scenario = {
       await cluster.scale(2);
       test.report(`the operator removes a member in ${await cluster.waitUntilSettled(2)}`);
       await test.checkAllInvariants();
+      await checkGuardForAllNamespaces(test);
       await stopWatchingNamespace(test);
     } finally {
       await test.operator.watchNamespaces(undefined);
     }
   },
 };
+
+async function checkGuardForAllNamespaces(test: TestCase): Promise<void> {
+  await test.operator.watchNamespaces(undefined, true);
+  const refusal = await test.refusal("delete", "namespace", test.namespace, "--dry-run=server");
+  test.check(
+    refusal?.includes("the data of EtcdCluster x") === true,
+    `with watchAllNamespaces, the namespace cannot be deleted while it has a cluster: ${String(refusal)}`,
+  );
+  await test.operator.watchNamespaces([test.namespace]);
+}
 
 /**
  * Removes the namespace as docs/operator/install.md describes. First checks that the steps cannot be skipped: the

@@ -14,6 +14,7 @@ const DELIBERATE_CHANGES: readonly RegExp[] = [
   /^feature-gate ConsensusThread$/,
   /^(?:command|flag) kvorum-operator archive-append\b/,
   /^crd v1alpha1\/EtcdCluster\.status\.archiveTail\b/,
+  /^chart values\.(?:podMonitor\.enabled|prometheusRule\.(?:enabled|maxBackupAgeHours)) defaults to /,
   // Only a member gets an answer other than 404.
   /^route (?:pod-)?peer \/kvorum\/records\/$/,
 ];

@@ -39,6 +39,7 @@ const fsyncSeries = (pod: string, le: string): string =>
   podSeries("etcd_disk_wal_fsync_duration_seconds_bucket", pod, `,le="${le}"`);
 const tenantSeries = (metric: string, pod: string, prefix: string, limit?: string): string =>
   podSeries(`kvorum_tenant_${metric}`, pod, `,prefix="${prefix}"${limit === undefined ? "" : `,limit="${limit}"`}`);
+const BACKUP_DUE = clusterSeries("backup_due_timestamp_seconds");
 const POLICY_APPLIED = clusterSeries("condition", ',type="PolicyApplied"');
 const STANDBY_IN_SYNC = clusterSeries("condition", ',type="StandbyInSync"');
 const eachPod = (series: (pod: string) => Series): Series => Object.assign({}, ...PODS.map(series)) as Series;
@@ -75,6 +76,7 @@ const OPERATOR_SERIES: Series = {
   [clusterSeries("wanted_members")]: constant(3),
   [clusterSeries("last_look_timestamp_seconds")]: rising(0, 60),
   [clusterSeries("last_backup_timestamp_seconds")]: constant(-DAY),
+  [BACKUP_DUE]: constant(0),
   [clusterSeries("backup_schedule_created_timestamp_seconds")]: constant(-100 * DAY),
   [clusterSeries("archive_lag_seconds")]: constant(300),
   [clusterSeries("restorable")]: constant(1),
@@ -106,6 +108,8 @@ const backupTooOld = (age: string) => ({
 });
 const NOT_OBSERVED = { alert: "KvorumClusterNotObserved", summary: "The operator does not observe EtcdCluster db." };
 const QUORUM_LOST = { alert: "KvorumQuorumLost", summary: "EtcdCluster db has lost its quorum." };
+const OVERDUE = { [BACKUP_DUE]: constant(-2 * HOUR) };
+const TWO_DAYS_OLD = { [clusterSeries("last_backup_timestamp_seconds")]: constant(-2 * DAY) };
 const NO_BACKUP = { [clusterSeries("last_backup_timestamp_seconds")]: undefined };
 
 export const CASES: readonly RuleCase[] = [
@@ -132,6 +136,7 @@ export const CASES: readonly RuleCase[] = [
       ...eachPod((pod) => ({ [healthSeries(pod)]: constant(0) })),
       [clusterSeries("wanted_members")]: constant(0),
       [clusterSeries("last_backup_timestamp_seconds")]: constant(-10 * DAY),
+      ...OVERDUE,
       [reasonSeries("QuorumHealthy", "Hibernated")]: constant(1),
     },
     firing: [],
@@ -297,17 +302,36 @@ export const CASES: readonly RuleCase[] = [
     firing: [{ alert: "KvorumBackupFailed", summary: "The last backup of EtcdCluster db failed." }],
   },
   {
-    name: "the last backup is two days old",
-    series: { [clusterSeries("last_backup_timestamp_seconds")]: constant(-2 * DAY) },
+    name: "an hourly backup is overdue",
+    series: { ...OVERDUE, [clusterSeries("last_backup_timestamp_seconds")]: constant(-3 * HOUR) },
+    firing: [backupTooOld("3h 30m 0s")],
+  },
+  { name: "the last backup of a weekly schedule is two days old", series: TWO_DAYS_OLD, firing: [] },
+  {
+    name: "the last backup of a weekly schedule is two days old, and the limit is a day",
+    series: TWO_DAYS_OLD,
+    values: "--set-json=prometheusRule.maxBackupAgeHours=26",
     firing: [backupTooOld("2d 0h 30m 0s")],
   },
   {
+    name: "the members are ready, but Prometheus has no such targets",
+    series: { ...without(MEMBER_SERIES), [clusterSeries("ready_members")]: constant(3) },
+    firing: [
+      { alert: "KvorumMembersNotScraped", summary: "Prometheus does not scrape the members of EtcdCluster db." },
+    ],
+  },
+  { name: "the members are ready and scraped", series: { [clusterSeries("ready_members")]: constant(3) }, firing: [] },
+  {
     name: "the last backup is two days old, but the limit is a week",
-    series: { [clusterSeries("last_backup_timestamp_seconds")]: constant(-2 * DAY) },
+    series: { ...TWO_DAYS_OLD, ...OVERDUE },
     values: "--set-json=prometheusRule.maxBackupAgeHours=170",
     firing: [],
   },
-  { name: "a schedule has never had a backup", series: NO_BACKUP, firing: [backupTooOld("100d 0h 30m 0s")] },
+  {
+    name: "a schedule has never had a backup",
+    series: { ...NO_BACKUP, ...OVERDUE },
+    firing: [backupTooOld("100d 0h 30m 0s")],
+  },
   {
     name: "a new schedule has had no backup yet",
     series: { ...NO_BACKUP, [clusterSeries("backup_schedule_created_timestamp_seconds")]: constant(-HOUR) },

@@ -24,8 +24,9 @@ import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./helm.ts";
 const EXAMPLES = join(CHART, "examples");
 const WATCHED_NAMESPACES = ["team-a", "team-b"];
 const HAS_POLICIES = KUBERNETES_MINOR !== "1.29";
+const MONITORING_KINDS = "--api-versions=monitoring.coreos.com/v1/PodMonitor,monitoring.coreos.com/v1/PrometheusRule";
 const ALL_NAMESPACES =
-  /^(?![^]*(--watch-namespaces|Admission))[^]*kind: ClusterRoleBinding\nmetadata:\n  name: (?!.*-nodes-)/;
+  /^(?![^]*(--watch-namespaces|watched\.))[^]*kind: ClusterRoleBinding\nmetadata:\n  name: (?!.*-nodes-)/;
 
 /** Valid values, each with a pattern that the rendered manifests must match. */
 const VALID_VALUES: readonly (readonly [title: string, values: readonly string[], expected: RegExp])[] = [
@@ -80,6 +81,13 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
   ["access to nodes as the only ClusterRole", ["rbac.aggregate=false,rbac.readNodes=true"], /resources: \[nodes\]/],
   ["no roles", ["rbac.create=false"], /^(?![^]*kind: (Cluster)?Role\n)/],
   ["cert-manager", ["certManager.enabled=true"], /resources: \[certificates\]/],
+  ["no alerts without the Prometheus Operator", [], /^(?![^]*monitoring.coreos.com)/],
+  ["alerts with the Prometheus Operator", [MONITORING_KINDS], /kind: PodMonitor\n[^]*kind: PrometheusRule\n/],
+  [
+    "no alerts if they are turned off",
+    [MONITORING_KINDS, "podMonitor.enabled=false,prometheusRule.enabled=false"],
+    /^(?![^]*monitoring.coreos.com)/,
+  ],
   ["alerts", ["prometheusRule.enabled=true"], /EtcdCluster \{\{ \$labels.cluster \}\} expires/],
   [
     "alerts with a label and runbook links, and one alert disabled",
@@ -125,21 +133,21 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
   ["logLevel=loud", "logLevel"],
   ["podMonitor.enable=true", "enable"],
   ["prometheusRule.enabled=true,prometheusRule.disabled={KvorumNoLeder}", "KvorumNoLeder"],
-  ["prometheusRule.enabled=true,prometheusRule.maxBackupAgeHours=null", "maxBackupAgeHours"],
+  ["prometheusRule.enabled=true,prometheusRule.maxBackupAgeHours=0", "maxBackupAgeHours"],
   ["image.digest=latest", "digest"],
   ["podSecurityContext.runAsUser=0", "runAsUser"],
   ["commonLabels.app\\.kubernetes\\.io/name=other", "app.kubernetes.io/name"],
 ];
 
 /** Returns a minimal CRD for one of the Prometheus operator's kinds that the chart uses. */
-const monitoringCrd = (kind: string, singular = kind.toLowerCase()): object => ({
+const monitoringCrd = (kind: string, singular = kind.toLowerCase(), plural = `${singular}s`): object => ({
   apiVersion: "apiextensions.k8s.io/v1",
   kind: "CustomResourceDefinition",
-  metadata: { name: `${singular}s.monitoring.coreos.com` },
+  metadata: { name: `${plural}.monitoring.coreos.com` },
   spec: {
     group: "monitoring.coreos.com",
     scope: "Namespaced",
-    names: { kind, plural: `${singular}s`, singular },
+    names: { kind, plural, singular },
     versions: [
       {
         name: "v1",
@@ -180,17 +188,20 @@ await verdicts.conclude(async () => {
       const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
       verdicts.check(isDone, `the example ${name} is accepted${isDone ? "" : `: ${text}`}`);
     }
+    checkInstallation(server);
     if (HAS_POLICIES) await checkPolicies(server);
+    if (HAS_POLICIES) await checkClusterGuard(server);
   } finally {
     await server.stop();
   }
 });
 
-/** Creates the namespaces, the chart's CRDs, and two CRDs of the Prometheus operator, which some clusters have. */
+/** Creates the namespaces, the chart's CRDs, and three CRDs of the Prometheus operator, which some clusters have. */
 async function prepare(server: BareApiServer): Promise<void> {
   for (const namespace of [NAMESPACE, ...WATCHED_NAMESPACES]) server.kubectl(["create", "namespace", namespace]);
-  for (const kind of ["PodMonitor", "PrometheusRule"])
-    server.kubectl(["apply", "-f", "-"], JSON.stringify(monitoringCrd(kind)));
+  const prometheus = monitoringCrd("Prometheus", "prometheus", "prometheuses");
+  for (const crd of [monitoringCrd("PodMonitor"), monitoringCrd("PrometheusRule"), prometheus])
+    server.kubectl(["apply", "-f", "-"], JSON.stringify(crd));
   const { isDone, text } = server.kubectl(["apply", "-f", join(repositoryRoot, "crds")]);
   verdicts.check(isDone, `the CRDs are installed${isDone ? "" : `: ${text}`}`);
   const wait = ["wait", "--for=condition=Established", "crd", "--all", "--timeout=20s"];
@@ -255,6 +266,56 @@ async function checkPolicies(server: BareApiServer): Promise<void> {
     "a watched namespace cannot be deleted",
   );
   verdicts.check(remove(other).isDone, "an unwatched namespace can be deleted");
+}
+
+/** Checks that a namespace cannot be deleted while it has a cluster, if the operator watches all namespaces. */
+async function checkClusterGuard(server: BareApiServer): Promise<void> {
+  const [empty = "", used = ""] = WATCHED_NAMESPACES;
+  server.kubectl(["delete", "validatingadmissionpolicies,validatingadmissionpolicybindings", "--all"]);
+  const { text } = template(["crds.install=false,watchAllNamespaces=true"]);
+  server.kubectl(["apply", "--server-side", "--force-conflicts", "-f", "-"], text);
+  const remove = (namespace: string) => server.kubectl(["delete", "namespace", namespace, "--dry-run=server"]);
+  const cluster = [`--namespace=${used}`, "-f", join(EXAMPLES, "cluster.yaml")];
+  server.kubectl(["create", ...cluster]);
+  const isGuarded = () => remove(used).text.includes("the data of EtcdCluster example") && remove(empty).isDone;
+  const outcome = await waitUntil("the policy is enforced", () => isGuarded() || undefined).catch(() => false);
+  verdicts.check(outcome, `only the namespace with a cluster cannot be deleted: ${remove(used).text}`);
+  server.kubectl(["delete", ...cluster]);
+  await waitUntil("the namespace can be deleted after its cluster", () => remove(used).isDone || undefined);
+}
+
+/** Checks what the chart learns from the API server, and its notes. */
+function checkInstallation(server: BareApiServer): void {
+  const selector = (release: string) => ({ matchLabels: { release } });
+  const spec = { podMonitorSelector: selector("scraped"), ruleSelector: selector("evaluated") };
+  for (const [name, content] of Object.entries({ selective: spec, other: { ruleSelector: {} } })) {
+    const prometheus = {
+      apiVersion: "monitoring.coreos.com/v1",
+      kind: "Prometheus",
+      metadata: { name },
+      spec: content,
+    };
+    server.kubectl(["apply", "-f", "-"], JSON.stringify(prometheus));
+  }
+  const flags = [`--kubeconfig=${server.kubeconfig}`, `--namespace=${NAMESPACE}`, "--dry-run=server"];
+  const install = (values = "") => helm("install", "kvorum", CHART, ...flags, `--set=crds.install=false${values}`).text;
+  const text = install();
+  const isSelected = /kind: PodMonitor\n[^]*release: scraped\n[^]*kind: PrometheusRule\n[^]*release: evaluated\n/;
+  verdicts.check(
+    isSelected.test(text),
+    `the alerts get the labels that Prometheus selects: ${text.split("\n", 1).join()}`,
+  );
+  const isWarned = install(",prometheusRule.enabled=false").includes("alerts are off");
+  verdicts.check(isWarned && !text.includes("alerts are off"), "the notes say when alerts are off");
+  const sharing = "a namespace of its own";
+  verdicts.check(
+    install(`,watchNamespaces={${NAMESPACE}}`).includes(sharing) && !text.includes(sharing),
+    "the notes say when the operator shares its namespace",
+  );
+  verdicts.check(
+    text.includes("cannot refuse the deletion of a namespace") !== HAS_POLICIES,
+    "the notes say when namespaces have no guard",
+  );
 }
 
 function dryRun(server: BareApiServer, args: readonly string[], input?: string): KubectlResult {
