@@ -202,7 +202,7 @@ test("a restore that is blocked by an alarm names the alarm and its runbook, and
 });
 
 test("an EtcdUser reports that its Secret is rejected, and becomes ready once it is accepted", async () => {
-  await createHealthyCluster(simulation, { replicas: 1, tls: { mode: "Required" } });
+  await createHealthyCluster(simulation, { replicas: 1, auth: { enabled: true } });
   const refusal = new KubeError({ kind: "Forbidden" }, "create secrets: exceeded quota", { status: 403 });
   simulation.kube.refuse = ({ kind }) => (kind === "Secret" ? refusal : undefined);
   const { name } = simulation.objects.create("users", etcdUser()).metadata;

@@ -170,7 +170,7 @@ describe("deletion", () => {
   );
 
   test("deleting an EtcdUser with --cascade=orphan keeps the user, and a new EtcdUser adopts the Secret", async () => {
-    await createCluster({ replicas: 1 });
+    await createCluster({ replicas: 1, auth: { enabled: true } });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await simulation.settle();
     deleteWithCascade(simulation, "users", "shop", "orphan");
@@ -252,7 +252,7 @@ describe("a new cluster that adopts the volumes of a deleted one", () => {
 
 describe("objects that are created again with new UIDs", () => {
   test("re-created objects are adopted in one step, and no backup or restore runs twice", async () => {
-    const formerUid = await createCluster({});
+    const formerUid = await createCluster({ auth: { enabled: true } });
     simulation.objects.create("users", etcdUser({ permissions: [{ access: "Read", everything: true }] }));
     await takeBackup();
     await restoreInPlace();

@@ -45,7 +45,7 @@ test.each([
 
 test("an unused Secret that cannot be deleted blocks neither a CA rotation nor the certificates of users", async () => {
   refuseToDeleteSecrets();
-  await simulation.settle({ replicas: 2 });
+  await simulation.settle({ replicas: 2, auth: { enabled: true } });
   simulation.objects.delete("secrets", "x-kvorum-authority");
   simulation.objects.create("users", etcdUser());
   await simulation.advanceDays(1);

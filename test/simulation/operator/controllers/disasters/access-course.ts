@@ -19,7 +19,9 @@ export class AccessCourse {
     const moves = new UserMoves(simulation);
     const rule = new AccessRule(simulation, moves);
     moves.createUsers("x");
-    await simulation.settle();
+    // Without spec.auth, only the users of a stored cluster have Secrets.
+    if (!spec.auth) await simulation.settle({ auth: { enabled: false } });
+    await simulation.settle({ auth: spec.auth ?? null });
     moves.keepOldSnapshot("x");
     simulation.hasDisasters = true;
     simulation.beforeReconcile = () => rule.check();
