@@ -58,6 +58,8 @@ export interface LabelledSample {
   readonly sample: ClusterSample;
 }
 
+type AddClusterGauge = (name: string, help: string, read: (sample: ClusterSample) => number | undefined) => void;
+
 const CONDITION_VALUES = { True: 1, False: 0, Unknown: -1 } as const;
 
 /**
@@ -75,7 +77,7 @@ export class ClusterMetrics {
       this.#scrapeSamples = [...this.#clusters.values(), ...this.#externalSamples()];
     });
     const clusterLabels = ["namespace", "cluster"];
-    const addClusterGauge = (name: string, help: string, read: (sample: ClusterSample) => number | undefined): void =>
+    const addClusterGauge: AddClusterGauge = (name, help, read) =>
       registry.callbackGauge(name, help, () => this.#collectValues(read), clusterLabels);
     addClusterGauge(
       "kvorum_cluster_last_look_timestamp_seconds",
@@ -90,36 +92,7 @@ export class ClusterMetrics {
     );
     addClusterGauge("kvorum_cluster_voters", "Number of voting members.", (sample) => sample.voters);
     addClusterGauge("kvorum_cluster_learners", "Number of learners.", (sample) => sample.learners);
-    addClusterGauge(
-      "kvorum_cluster_last_backup_timestamp_seconds",
-      "Unix time of the latest verified backup.",
-      (sample) => sample.lastBackupSeconds,
-    );
-    addClusterGauge(
-      "kvorum_cluster_backup_due_timestamp_seconds",
-      "Unix time at which a schedule first calls for a backup after the latest verified one. Without a schedule, a day after it.",
-      (sample) => sample.backupDueSeconds,
-    );
-    addClusterGauge(
-      "kvorum_cluster_backup_schedule_created_timestamp_seconds",
-      "Unix time at which the cluster's oldest EtcdBackupSchedule was created.",
-      (sample) => sample.scheduleCreatedSeconds,
-    );
-    addClusterGauge(
-      "kvorum_cluster_archive_lag_seconds",
-      "How long the cluster may have had writes that are not in its archive.",
-      (sample) => sample.archiveLagSeconds,
-    );
-    addClusterGauge(
-      "kvorum_cluster_restorable",
-      "The condition Restorable of the cluster's schedules: 1 for True, 0 for False and -1 for Unknown.",
-      ({ restorable }) => restorable && CONDITION_VALUES[restorable],
-    );
-    addClusterGauge(
-      "kvorum_cluster_last_rehearsal_timestamp_seconds",
-      "Unix time of the last rehearsal that passed.",
-      (sample) => sample.lastRehearsalSeconds,
-    );
+    addBackupGauges(addClusterGauge);
     addClusterGauge(
       "kvorum_cluster_certificate_expiry_timestamp_seconds",
       "Unix time at which the first of the cluster's certificates expires unless it is renewed.",
@@ -215,6 +188,39 @@ export class ClusterMetrics {
       read(sample).map((series) => ({ labels: { ...labels, ...series.labels }, value: series.value })),
     );
   }
+}
+
+function addBackupGauges(addClusterGauge: AddClusterGauge): void {
+  addClusterGauge(
+    "kvorum_cluster_last_backup_timestamp_seconds",
+    "Unix time of the latest verified backup.",
+    (sample) => sample.lastBackupSeconds,
+  );
+  addClusterGauge(
+    "kvorum_cluster_backup_due_timestamp_seconds",
+    "Unix time at which a schedule first calls for a backup after the latest verified one. Without a schedule, a day after it.",
+    (sample) => sample.backupDueSeconds,
+  );
+  addClusterGauge(
+    "kvorum_cluster_backup_schedule_created_timestamp_seconds",
+    "Unix time at which the cluster's oldest EtcdBackupSchedule was created.",
+    (sample) => sample.scheduleCreatedSeconds,
+  );
+  addClusterGauge(
+    "kvorum_cluster_archive_lag_seconds",
+    "How long the cluster may have had writes that are not in its archive.",
+    (sample) => sample.archiveLagSeconds,
+  );
+  addClusterGauge(
+    "kvorum_cluster_restorable",
+    "The condition Restorable of the cluster's schedules: 1 for True, 0 for False and -1 for Unknown.",
+    ({ restorable }) => restorable && CONDITION_VALUES[restorable],
+  );
+  addClusterGauge(
+    "kvorum_cluster_last_rehearsal_timestamp_seconds",
+    "Unix time of the last rehearsal that passed.",
+    (sample) => sample.lastRehearsalSeconds,
+  );
 }
 
 function flagValue(flag: boolean | undefined): number | undefined {

@@ -286,8 +286,10 @@ async function checkClusterGuard(server: BareApiServer): Promise<void> {
 
 /** Checks what the chart learns from the API server, and its notes. */
 function checkInstallation(server: BareApiServer): void {
-  const selector = (release: string) => ({ matchLabels: { release } });
-  const spec = { podMonitorSelector: selector("scraped"), ruleSelector: selector("evaluated") };
+  const spec = {
+    podMonitorSelector: { matchLabels: { release: "scraped" } },
+    ruleSelector: { matchLabels: { release: "evaluated" } },
+  };
   for (const [name, content] of Object.entries({ selective: spec, other: { ruleSelector: {} } })) {
     const prometheus = {
       apiVersion: "monitoring.coreos.com/v1",

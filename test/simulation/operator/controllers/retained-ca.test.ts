@@ -3,7 +3,7 @@ import { isIssuedBy, secretCertificate, secretTrustedCAs } from "../../../../ope
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
 import { etcdCluster, etcdUser } from "../../../support/operator/operator-objects.ts";
-import { deleteWithCascade } from "./other-tools.ts";
+import { deleteWithCascade, restoredCopy } from "./other-tools.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 
@@ -72,11 +72,13 @@ test.each([
 });
 
 test("a kept copy that outlasts the final backup keeps the CA", async () => {
-  await createHealthyCluster(simulation, { ...SPEC, ...FINAL_BACKUP, replicas: 3 });
-  simulation.hasDisasters = true;
-  simulation.objects.patch("claims", "data-x-2", { metadata: { annotations: { [ANNOTATIONS.keptCopy]: "true" } } });
+  await createHealthyCluster(simulation, { ...SPEC, ...FINAL_BACKUP });
+  const copy = restoredCopy(simulation.objects.get("claims", "data-x-0"));
+  const metadata = { ...copy.metadata, name: "data-x-2", annotations: { [ANNOTATIONS.keptCopy]: "true" } };
+  simulation.objects.create("claims", { ...copy, metadata });
+  await simulation.settle();
   await deleteCluster();
-  expect(simulation.objects.list("claims").map(({ metadata }) => metadata.name)).toEqual(["data-x-2"]);
+  expect(simulation.objects.list("claims").map((claim) => claim.metadata.name)).toEqual(["data-x-2"]);
   expect(secrets()).toHaveProperty("x-kvorum-authority");
 });
 

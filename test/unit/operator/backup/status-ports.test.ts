@@ -7,9 +7,8 @@ import { createProgressServer } from "../../../../operator/backup/job/serve-prog
 import { POD_UID_HEADER } from "../../../../operator/types/names.ts";
 import { atEnd } from "../../../support/harness/lifetime.ts";
 
-/** A loopback address that no port-forward has. It stands for another pod, and only Linux has it by default. */
+/** A loopback address that no port-forward has. It stands for another pod. */
 const OTHER_POD = "127.0.0.2";
-const testOnLinux = test.runIf(process.platform === "linux");
 
 async function listen(server) {
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -26,7 +25,7 @@ async function call(port, path, localAddress, uid) {
   return `${response.statusCode} ${(await response.toArray()).join("")}`;
 }
 
-testOnLinux.each([
+test.each([
   ["another pod", "/state", OTHER_POD, undefined, "403 {}", 0],
   ["another pod", "/state", OTHER_POD, "a-guess", "403 {}", 0],
   ["another pod", "/revision/1", OTHER_POD, undefined, "403 {}", 0],
@@ -40,7 +39,7 @@ testOnLinux.each([
   expect(archiver.revisionAt).toHaveBeenCalledTimes(reads);
 });
 
-testOnLinux("a Job reports only to the operator, however many idle connections another pod holds", async () => {
+test("a Job reports only to the operator, however many idle connections another pod holds", async () => {
   const port = await listen(createProgressServer("uid", () => ({ doneBytes: 1 })));
   expect(await call(port, "/progress", OTHER_POD)).toBe("403 {}");
   for (let count = 0; count < 40; count++) {
@@ -51,7 +50,7 @@ testOnLinux("a Job reports only to the operator, however many idle connections a
   expect(await call(port, "/progress", OTHER_POD, "uid")).toBe('200 {"doneBytes":1}');
 });
 
-testOnLinux("a pod that was not given its UID answers no other pod", async () => {
+test("a pod that was not given its UID answers no other pod", async () => {
   const port = await listen(createProgressServer("", () => ({ doneBytes: 1 })));
   expect(await call(port, "/progress", OTHER_POD, "")).toBe("403 {}");
 });
