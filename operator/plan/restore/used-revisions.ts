@@ -1,9 +1,9 @@
-import type { UsedRevisions } from "../../resources/restore/restore-job.ts";
 import { parseSnapshotKey } from "../../types/backup/backup-layout.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
+import type { UsedRevisions } from "../../types/restore/seed-snapshot.ts";
 
 /** The objects in the namespace of a cluster that is being restored. */
 export interface RevisionRecords {

@@ -28,21 +28,13 @@ import { snapshotAccess, storePodLabels } from "../jobs/store-access.ts";
 import { jobResources, storeJobPod, volumeStoreSecurity } from "../jobs/store-job-pod.ts";
 import { ownedMetadata } from "../owned-metadata.ts";
 import { seedVolumeAffinity } from "../pod/placement.ts";
-import { restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
+import { restoredOrdinal, type UsedRevisions } from "../../types/restore/seed-snapshot.ts";
 
 /** A snapshot to restore, and the store that holds it. */
 export interface RestoreSource extends StoredSnapshot {
   readonly store: EtcdBackupStore;
   /** Set if the revision jumps. */
   readonly used?: UsedRevisions | undefined;
-}
-
-/** The revisions that clients may have seen, above which a restored cluster starts. */
-export interface UsedRevisions {
-  /** The highest one that Kubernetes has recorded. */
-  readonly highest: number;
-  /** The clusters whose backups and archives in the store may show a higher one, each as `namespace/name`. */
-  readonly clusters: readonly string[];
 }
 
 /**

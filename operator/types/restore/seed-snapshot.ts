@@ -35,3 +35,11 @@ export function restoredOrdinal({ status }: Pick<EtcdCluster, "status">): number
 export function bumpsRevision({ spec, status }: Pick<EtcdCluster, "spec" | "status">): boolean {
   return status?.restoring !== undefined || spec.bootstrap?.restore?.bumpRevision !== false;
 }
+
+/** The revisions that clients may have seen, above which a restored cluster starts. */
+export interface UsedRevisions {
+  /** The highest one that Kubernetes has recorded. */
+  readonly highest: number;
+  /** The clusters whose backups and archives in the store may show a higher one, each as `namespace/name`. */
+  readonly clusters: readonly string[];
+}

@@ -6,12 +6,17 @@ import { seenRevision } from "../../../plan/cluster/partner/successor.ts";
 import { usedRevisions } from "../../../plan/restore/used-revisions.ts";
 import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
 import { snapshotJob } from "../../../resources/jobs/snapshot-job.ts";
-import { restoreJob, type UsedRevisions } from "../../../resources/restore/restore-job.ts";
+import { restoreJob } from "../../../resources/restore/restore-job.ts";
 import { memberClaim } from "../../../resources/storage/member-claim.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { incarnationOf } from "../../../types/cluster/incarnation.ts";
 import { ANNOTATIONS } from "../../../types/names.ts";
-import { bumpsRevision, seedSnapshot, restoredOrdinal } from "../../../types/restore/seed-snapshot.ts";
+import {
+  bumpsRevision,
+  seedSnapshot,
+  restoredOrdinal,
+  type UsedRevisions,
+} from "../../../types/restore/seed-snapshot.ts";
 import type { EtcdBackupStore } from "../../../types/store/etcd-backup-store.ts";
 import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
