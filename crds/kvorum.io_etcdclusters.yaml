@@ -2120,7 +2120,6 @@ spec:
                   required:
                     - name
                     - namespace
-                    - peers
                   properties:
                     name:
                       type: string
@@ -2134,7 +2133,7 @@ spec:
                       description: Its namespace, in its own Kubernetes.
                     peers:
                       type: array
-                      description: NetworkPolicy peers from which the other site's members and operator connect to the client and peer ports.
+                      description: NetworkPolicy peers from which the other site's members and operator connect to the client and peer ports. If unset, these ports admit every source, because a load balancer hides the addresses. They always require a certificate. [] admits none.
                       maxItems: 32
                       x-kubernetes-list-type: atomic
                       items:
@@ -2821,6 +2820,10 @@ spec:
                       type: integer
                       format: int32
                       description: The highest number that a switchover has used.
+                    authRevision:
+                      type: integer
+                      format: int64
+                      description: On a standby, the revision of the users and roles. The EtcdUsers are compared when it changes.
                     lagRevisions:
                       type: integer
                       format: int64

@@ -1,5 +1,6 @@
 import type { FaultReport } from "../types/cluster/fault-report.ts";
 import { MEMBER_PROGRESS, type ProgressReport } from "../types/cluster/member-progress.ts";
+import type { OperatorReport, ReceivedReport } from "../types/cluster/operator-report.ts";
 import type { HexId } from "../types/hex-id.ts";
 import {
   PROMOTION_STATES,
@@ -12,6 +13,7 @@ import {
 } from "../types/cluster/running-member.ts";
 import { connectionErrorMessage } from "./connection-error-message.ts";
 import { parseFaultReport } from "./parse-fault-report.ts";
+import { parseOperatorReport } from "./parse-operator-report.ts";
 import { peerRequest, type PeerRequest } from "./peer-request.ts";
 import type { SignedPermit } from "./permit.ts";
 import { PARTNER_STATUS } from "../types/cluster-spec/partner-schema.ts";
@@ -51,6 +53,7 @@ export interface Identity extends FaultReport, ProgressReport {
   readonly lastEntry?: LastEntry;
   readonly space?: MemberSpace;
   readonly site?: SiteReport;
+  readonly operatorReport?: ReceivedReport;
   readonly promotion?: PromotionReport;
   readonly policy?: PolicyReport;
   readonly holdsClients?: true;
@@ -114,6 +117,15 @@ export function requestAdmission(
   sendRequest: PeerRequest,
 ): Promise<DeliveryResult> {
   return post(`${peerUrl}/kvorum/v1/admit`, { clusterUid }, sendRequest);
+}
+
+/** Leaves a report with a pod, whose identity returns it to the partner's operator. */
+export function sendOperatorReport(
+  peerUrl: string,
+  report: OperatorReport,
+  sendRequest: PeerRequest,
+): Promise<DeliveryResult> {
+  return post(`${peerUrl}/kvorum/v1/report`, report, sendRequest);
 }
 
 async function post(url: string, body: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
@@ -180,9 +192,16 @@ function parseIdentity(text: string): Identity | undefined {
     ...(site && { site }),
     ...(fields.holdsClients === true && { holdsClients: true }),
     ...(isPromotionReport(fields.promotion) && { promotion: fields.promotion }),
+    ...parseKeptReport(fields.operatorReport),
     ...parseProgressReport(fields),
     ...parseFaultReport(fields),
   };
+}
+
+function parseKeptReport(value: unknown): Pick<Identity, "operatorReport"> {
+  const { text, ageMs } = (value ?? {}) as { readonly text?: unknown; readonly ageMs?: unknown };
+  const operatorReport = typeof text === "string" && parseOperatorReport(parseJsonObject(text), ageMs);
+  return operatorReport ? { operatorReport } : {};
 }
 
 function parseProgressReport(fields: Readonly<Partial<Record<keyof ProgressReport, unknown>>>): ProgressReport {
@@ -222,11 +241,22 @@ function parseSiteReport(value: unknown): SiteReport | undefined {
     autoCompaction,
     members = [],
     removed = [],
+    authRevision,
+    compactionHash,
   } = (value ?? {}) as Partial<SiteReport>;
   if (!isOneOf(PARTNER_STATUS.properties.role.enum, role) || !Number.isSafeInteger(switchovers)) return undefined;
   const hasLists = Array.isArray(peerNames) && Array.isArray(members) && Array.isArray(removed);
   if (!hasLists || typeof autoCompaction !== "string") return undefined;
-  return { role, switchovers: Number(switchovers), peerNames, autoCompaction, members, removed };
+  return {
+    role,
+    switchovers: Number(switchovers),
+    peerNames,
+    autoCompaction,
+    members,
+    removed,
+    ...(Number.isSafeInteger(authRevision) && { authRevision: Number(authRevision) }),
+    ...(typeof compactionHash?.range === "string" && { compactionHash }),
+  };
 }
 
 function isPromotionReport(value: unknown): value is PromotionReport {

@@ -70,5 +70,14 @@ export const volumeKind: ResourceKind<Stored<V1PersistentVolume>> = clusterScope
   "persistentvolumes",
 );
 
+/** The kinds that only the plugin reads. */
+export const namespaceKind: ResourceKind = clusterScopedKind("v1", "Namespace", "namespaces");
+export const storageClassKind: ResourceKind = clusterScopedKind("storage.k8s.io/v1", "StorageClass", "storageclasses");
+export const priorityClassKind: ResourceKind = clusterScopedKind(
+  "scheduling.k8s.io/v1",
+  "PriorityClass",
+  "priorityclasses",
+);
+
 /** cert-manager's Certificate kind. The operator never watches it, because cert-manager may not be installed. */
 export const certificateKind: ResourceKind = namespacedKind("cert-manager.io/v1", "Certificate", "certificates");

@@ -2,6 +2,7 @@ import { Command, CommanderError } from "commander";
 import { OPERATOR_VERSION } from "../config/version.ts";
 import { ConnectionError } from "../kube/connection.ts";
 import { isFault, KubeError } from "../kube/kube-error.ts";
+import { addAddStandby } from "./commands/add-standby.ts";
 import { addAudit } from "./commands/audit.ts";
 import { addBackup } from "./commands/backup.ts";
 import { addCopyUsers } from "./commands/copy-users.ts";
@@ -36,6 +37,7 @@ export const COMMANDS = [
   addUndo,
   addImport,
   addRecover,
+  addAddStandby,
   addShareCa,
   addLink,
   addCopyUsers,

@@ -91,6 +91,8 @@ export const ANNOTATIONS = {
   templateHash: "kvorum.io/template-hash",
   /** On any object: the keys that it has from `inheritedMetadata`, as JSON. */
   inheritedMetadata: "kvorum.io/inherited-metadata",
+  /** On an EtcdCluster: its partner's settings at the last `kubectl kvorum add-standby`, as JSON. */
+  partnerSettings: "kvorum.io/partner-settings",
   /** On a member's pod and its template, with the value "true": the ServiceAccount is the user's own. */
   providedAccount: "kvorum.io/provided-service-account",
   /** On a StatefulSet: identifies the spec that its template was built from. */

@@ -31,6 +31,7 @@ import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
 import { onShutdownSignal } from "../main/signals.ts";
 import type { PeerSecurity } from "../transport/dial-schemes.ts";
 import { PodAddresses } from "../transport/pod-addresses.ts";
+import { LastOperatorReport } from "../main/pod/operator-report.ts";
 import { siteReport } from "../main/pod/site-report.ts";
 import { startFields } from "../main/start-fields.ts";
 import type { Node } from "../node/node.ts";
@@ -153,6 +154,7 @@ async function superviseMember(
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
     const checkPeers = checkedPeerUrls && peerChecker(checkedPeerUrls, peerTls, logger);
+    const operatorReport = new LastOperatorReport(nodeClock);
     peerServer.serve(
       memberEndpointHandler({
         etcdVersion: config.compatibility.version,
@@ -160,6 +162,7 @@ async function superviseMember(
           ...identityResponse(recipient, run.phase),
           plainConnections: clientPort.plaintextConnections,
           ...run.report,
+          operatorReport: operatorReport.current,
           // The operator of the last release mounts a policy only if it finds this field, even an empty one.
           policy: policy?.status ?? {},
           peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
@@ -169,6 +172,7 @@ async function superviseMember(
         verify: (request) => verifier.request(request),
         promote: (request) => run.promote(request),
         admit: (clusterUid) => run.admitClients(clusterUid),
+        keepReport: (report) => operatorReport.replace(report),
         offer: (permit) => run.offer(permit),
       }),
     );

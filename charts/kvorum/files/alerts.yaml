@@ -292,9 +292,20 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The standby {{ $labels.cluster }} could not serve writes after a failover.
+          summary: EtcdCluster {{ $labels.cluster }} and its partner could not fail over.
           description: The condition FailoverPossible names the cause and the remedy.
           runbook_url: docs/operator/standby.md#watch-the-lag
+
+      # A rolling update has another reason.
+      - alert: KvorumSwitchoverBlocked # A switchover would be refused
+        expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="SwitchoverPossible",reason="SwitchoverBlocked"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: EtcdCluster {{ $labels.cluster }} and its partner could not switch over.
+          description: The condition SwitchoverPossible names the cause and the remedy.
+          runbook_url: docs/runbooks/switchover-blocked.md
 
       - alert: KvorumStandbyLagging # The standby is not known to be level with its primary
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="StandbyInSync"}) < 1

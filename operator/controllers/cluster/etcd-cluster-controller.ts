@@ -23,6 +23,7 @@ import { AUTH_CACHE_TTL_MS, type AuthState } from "./observe/observe-auth.ts";
 import { observeCluster, type Observed } from "./observe/observe-cluster.ts";
 import { ExpiringCache } from "../../kube/expiring-cache.ts";
 import { IdentityProber } from "./identity-prober.ts";
+import { publishReport } from "./publish-report.ts";
 import { RefusalTracker } from "./refusal-tracker.ts";
 import { stepRefusal, type RefusalDetails } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
@@ -92,6 +93,7 @@ export class EtcdClusterController {
     const decision = plan(observed.observation);
     const explainedDecision = this.#steps.withWaitReason(cached.metadata.uid, decision);
     const written = await this.#recordDecision(cached, observed, explainedDecision);
+    await publishReport(this.#dependencies, written, observed, explainedDecision);
     await failpoint("after-write-operation");
     return this.#execute(written, observed, decision);
   }

@@ -280,7 +280,8 @@ const DRIFT_DESCRIPTIONS = {
 
 /**
  * Returns the cache key for a successful check that the user in etcd matches its spec. The key changes with the spec or
- * the password. It also changes after an in-place restore, which replaces the cluster's users, and with the site's role.
+ * the password. It also changes after an in-place restore, which replaces the cluster's users, with the site's role, and
+ * with the users that a standby receives.
  */
 function verificationKey(
   dependencies: ControllerDependencies,
@@ -293,6 +294,7 @@ function verificationKey(
     status?.clusterID,
     status?.partner?.role,
     status?.partner?.switchovers,
+    status?.partner?.authRevision,
     // A password can be compared only while authentication is on.
     user.status?.fromStandby?.password && String(status?.auth?.enabled),
     storedPassword(dependencies, user),

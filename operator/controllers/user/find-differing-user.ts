@@ -18,7 +18,7 @@ export async function findDifferingUser(
   for (const user of dependencies.informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(standby))) {
     const account = await observeAccount(dependencies, user, standby);
     const { kind } = userStep({ ...observeUser(dependencies, user, standby), account });
-    if (kind === "None") continue;
+    if (kind === "None" || kind === "ReportUnenforced") continue;
     if (kind !== "ComparePassword") return user.metadata.name;
     const compared = await observePassword(dependencies, user, standby, storedPassword(dependencies, user));
     if (!compared.ok || compared.value === "Differs") return user.metadata.name;

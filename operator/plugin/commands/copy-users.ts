@@ -1,146 +1,26 @@
 import type { Command } from "commander";
-import { deleteObject } from "../../kube/delete-object.ts";
-import { secretKind } from "../../kube/kinds.ts";
-import { userKind } from "../../kube/kvorum-kinds.ts";
-import { mergePatch } from "../../kube/merge-patch.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
-import { findCondition } from "../../types/condition.ts";
-import type { EtcdUser } from "../../types/user/etcd-user.ts";
-import { matchesSpec } from "../../types/user/matches-spec.ts";
-import { userName } from "../../types/user/user-names.ts";
 import { parseDuration } from "../flag-values.ts";
-import { follow, reread, WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
-import type { OpenSession, Session } from "../session.ts";
-import { addPartnerContext, openPartner, readPartner, type PartnerFlags, type Site } from "../standby/partner-site.ts";
-
-/** The reasons of an EtcdUser that no password can change. */
-const FAILURE_REASONS = new Set(["NameReserved", "NameTaken", "SecretExists", "NoAuthority", "ClusterPaused"]);
-
-interface Flags extends PartnerFlags {
-  readonly prune?: true;
-  readonly timeout?: number;
-}
+import type { OpenSession } from "../session.ts";
+import { copyUsers, listUsers, pruneOption, type CopyFlags } from "../standby/copy-users.ts";
+import { addPartnerContext, openPartner, readPartner, type PartnerFlags } from "../standby/partner-site.ts";
 
 /** Registers `kubectl kvorum copy-users PRIMARY`. */
 export function addCopyUsers(program: Command, open: OpenSession): void {
   addPartnerContext(program.command("copy-users"))
     .description("give the standby the primary's EtcdUsers and their passwords")
     .argument("<primary>")
-    .option("--prune", "delete the standby's EtcdUsers that the primary does not have, and their Secrets")
+    .addOption(pruneOption())
     .option("--timeout <duration>", "stop waiting for a user after this time (default: no limit)", parseDuration)
-    .action(async (name: string, flags: Flags) => {
+    .action(async (name: string, flags: PartnerFlags & CopyFlags) => {
       const session = await open();
       const cluster = await session.cluster(name);
       const standby = await readPartner(await openPartner(open, cluster, flags), cluster);
       // A primary would give its clients' users the copied passwords.
       if (cluster.status?.partner?.role !== "Primary" || !followsPartner(standby.cluster))
         throw new PluginError(`${name} must be the primary, and ${standby.cluster.metadata.name} its standby`);
-      const users = await listUsers({ session, cluster });
-      if (users.length === 0) session.printNote(`${name} has no EtcdUsers`);
-      for (const copy of await listUsers(standby)) {
-        if (users.some((user) => isSameUser(user, copy))) continue;
-        if (isOnlyOwner(copy, users)) session.printNote(onlyOwnerWarning(name, copy));
-        else if (flags.prune) await deleteCopy(standby, copy, flags.timeout);
-        else
-          session.printNote(
-            `warning: ${name} has no EtcdUser like the standby's ${copy.metadata.name}: to delete it, pass --prune`,
-          );
-      }
-      for (const user of users) await copyWithPassword(session, standby, user, flags.timeout);
+      if ((await listUsers({ session, cluster })).length === 0) session.printNote(`${name} has no EtcdUsers`);
+      await copyUsers({ session, cluster }, standby, flags);
     });
-}
-
-async function listUsers({ session, cluster }: Site): Promise<readonly EtcdUser[]> {
-  return (await session.list(userKind)).filter(
-    ({ metadata, spec }) => spec.clusterRef.name === cluster.metadata.name && metadata.deletionTimestamp === undefined,
-  );
-}
-
-/** Compares the names, and the other fields that cannot be changed. */
-function isSameUser({ metadata, spec }: EtcdUser, other: EtcdUser): boolean {
-  const hasSameLogin = (spec.login === "Password") === (other.spec.login === "Password");
-  return metadata.name === other.metadata.name && spec.name === other.spec.name && hasSameLogin;
-}
-
-/** Checks whether a user still exists, and only this copy has its spec and its password, as after a rejoin. */
-function isOnlyOwner(copy: EtcdUser, users: readonly EtcdUser[]): boolean {
-  return (
-    matchesSpec(findCondition(copy.status?.conditions, "Ready")) &&
-    !users.some((user) => userName(user) === userName(copy))
-  );
-}
-
-function onlyOwnerWarning(primary: string, copy: EtcdUser): string {
-  return (
-    `warning: the standby's EtcdUser ${copy.metadata.name} stays, because the user ${userName(copy)} existed at the last comparison: ` +
-    `create its EtcdUser for ${primary}. If you have just deleted that, repeat this command in five minutes`
-  );
-}
-
-async function deleteCopy({ session }: Site, copy: EtcdUser, timeoutMs: number | undefined): Promise<void> {
-  const { name, uid } = copy.metadata;
-  // Its Secret must be gone before a replacement can have one.
-  await deleteObject(session.client, userKind, copy, "same-object", { propagation: "Foreground" });
-  const progress = async (): Promise<Progress> =>
-    (await session.client.find(userKind, session.key(name)))?.metadata.uid === uid
-      ? { state: "Running", message: `waiting for the deletion of the standby's EtcdUser ${name}` }
-      : { state: "Done", message: `etcduser/${name} deleted` };
-  session.streams.stdout.write(`${await follow(session, progress, timeoutMs)}\n`);
-}
-
-async function copyWithPassword(
-  session: Session,
-  standby: Site,
-  user: EtcdUser,
-  timeoutMs: number | undefined,
-): Promise<void> {
-  const { metadata, spec, status } = user;
-  const ready = findCondition(status?.conditions, "Ready");
-  // After a failover, the standby's site may have the only correct spec and password.
-  if (ready?.reason === "Stale")
-    return session.printNote(`warning: EtcdUser ${metadata.name} is not copied: ${ready.message}`);
-  const password = spec.login === "Password" ? await readPassword(session, user) : undefined;
-  if (spec.login === "Password" && password === undefined)
-    throw new PluginError(`EtcdUser ${metadata.name} of ${spec.clusterRef.name} has no password yet: see its status`);
-  const copy = await copyUser(standby, user);
-  const result = await follow(session, () => copyPassword(standby.session, copy, password), timeoutMs);
-  session.streams.stdout.write(`${result}\n`);
-}
-
-async function copyUser({ session, cluster }: Site, user: EtcdUser): Promise<EtcdUser> {
-  const key = session.key(user.metadata.name);
-  const spec = { ...user.spec, clusterRef: { name: cluster.metadata.name } };
-  const existing = await session.client.find(userKind, key);
-  const object = { metadata: key, spec };
-  if (!existing) return session.client.create(userKind, object);
-  if (existing.spec.clusterRef.name !== cluster.metadata.name)
-    throw new PluginError(`the standby's site has an EtcdUser ${key.name} of another cluster: rename one of them`);
-  if (!isSameUser(user, existing))
-    throw new PluginError(`the standby's EtcdUser ${key.name} has another name or login: to replace it, pass --prune`);
-  const patch = mergePatch(existing.spec, spec);
-  return patch ? session.client.mergePatch(userKind, key, { spec: patch }) : existing;
-}
-
-/** Sets the password once the standby's operator has issued the Secret, and returns the state of the user. */
-async function copyPassword(session: Session, user: EtcdUser, password: string | undefined): Promise<Progress> {
-  const { name } = user.metadata;
-  const stored = password === undefined ? undefined : await readPassword(session, user);
-  if (stored !== undefined && stored !== password)
-    await session.client.mergePatch(secretKind, session.key(name), { data: { password } });
-  const { metadata, status } = await reread(session, userKind, user);
-  const reported = findCondition(status?.conditions, "Ready");
-  const ready = reported?.observedGeneration === metadata.generation ? reported : undefined;
-  if (matchesSpec(ready) && stored === password)
-    return { state: "Done", message: `etcduser/${name} matches the primary's` };
-  const getsNoSecret = ready?.reason === "AuthDisabled" && stored === undefined;
-  const state = getsNoSecret || FAILURE_REASONS.has(ready?.reason ?? "") ? "Failed" : "Running";
-  return { state, message: `EtcdUser ${name}: ${ready?.message ?? WAITING_FOR_OPERATOR}` };
-}
-
-/** Returns the encoded password. A Secret of the same name that has another owner does not count. */
-async function readPassword(session: Session, { metadata }: EtcdUser): Promise<string | undefined> {
-  const secret = await session.client.find(secretKind, session.key(metadata.name));
-  const isOwned = secret?.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid);
-  return isOwned ? secret?.data?.["password"] : undefined;
 }

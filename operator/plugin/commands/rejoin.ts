@@ -5,15 +5,15 @@ import { Option, type Command } from "commander";
 import type { KubeMeta } from "../../kube/kube-object.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { findCondition } from "../../types/condition.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags, type Write } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
-import { clusterProgress, reread, type Progress } from "../follow.ts";
+import { reread } from "../follow.ts";
 import { serialize } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { wayBack, type SavedData } from "../replaced-data.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { annotationOption, lostLinks, replaceLinks, type LinkFlags } from "../standby/create-links.ts";
+import { joinProgress } from "../standby/join-progress.ts";
 import { linkServiceName } from "../standby/link-service.ts";
 import { addPartnerContext, openPartner, readPartner, type PartnerFlags, type Site } from "../standby/partner-site.ts";
 import { onlyCopyRisk, requireDispensable, requireHosts, requireServingPrimary } from "../standby/rejoin-checks.ts";
@@ -170,14 +170,4 @@ function standbyManifest({ apiVersion, kind, metadata, spec, status }: EtcdClust
     },
   };
   return manifest;
-}
-
-function joinProgress(cluster: EtcdCluster): Progress {
-  const { role, name } = cluster.status?.partner ?? {};
-  const isInSync = role === "Standby" && findCondition(cluster.status?.conditions, "StandbyInSync")?.status === "True";
-  return clusterProgress(
-    cluster,
-    [],
-    isInSync ? `${cluster.metadata.name} is the standby of ${String(name)}` : undefined,
-  );
 }

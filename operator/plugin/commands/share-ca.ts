@@ -4,24 +4,19 @@ import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { secretKind } from "../../kube/kinds.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
-import { addPartnerContext, type PartnerFlags } from "../standby/partner-site.ts";
-import { sharedCAData, writeSharedCA } from "../standby/shared-ca.ts";
+import { addNewPartner, openNewPartner, type NewPartnerFlags } from "../standby/partner-site.ts";
+import { caSecretNames, caSecretOption, sharedCAData, writeSharedCA, type CAFlags } from "../standby/shared-ca.ts";
 
-const DEFAULT_SECRET = "shared-ca";
-
-interface Flags extends PartnerFlags {
-  readonly partner?: string;
-  readonly partnerNamespace?: string;
+interface Flags extends NewPartnerFlags, CAFlags {
   readonly new?: true;
 }
 
 /** Registers `kubectl kvorum share-ca CLUSTER`. */
 export function addShareCa(program: Command, open: OpenSession): void {
-  addPartnerContext(program.command("share-ca"))
+  addNewPartner(program.command("share-ca"))
     .description("put a cluster's CA into a Secret in both sites, for spec.tls.authoritySecretRef")
     .argument("<cluster>")
-    .option("--partner <name>", "the other site's EtcdCluster, which need not exist (default: spec.partner.name)")
-    .option("--partner-namespace <name>", "its namespace (default: from spec.partner, --namespace or its context)")
+    .addOption(caSecretOption())
     .option("--new", "create a CA, to replace the current one or for two clusters that do not exist yet")
     .action((name: string, flags: Flags) => shareCa(open, name, flags));
 }
@@ -30,14 +25,9 @@ async function shareCa(open: OpenSession, name: string, flags: Flags): Promise<v
   const session = await open();
   const cluster = await (flags.new ? session.client.find(clusterKind, session.key(name)) : session.cluster(name));
   if (cluster?.spec.tls?.secrets) throw new PluginError(`${name} uses your own certificates, so it has no CA to share`);
-  const partnerName = flags.partner ?? cluster?.spec.partner?.name;
-  if (partnerName === undefined || partnerName === name)
-    throw new PluginError(`set --partner to the other site's EtcdCluster, whose name must differ from ${name}`);
-  const namespace = flags.partnerNamespace ?? cluster?.spec.partner?.namespace;
-  const other = await open({ context: flags.partnerContext, ...(namespace !== undefined && { namespace }) });
+  const { session: other, name: partnerName } = await openNewPartner(open, name, cluster, flags);
   const partner = await other.client.find(clusterKind, other.key(partnerName));
-  const secret = cluster?.spec.tls?.authoritySecretRef?.name ?? DEFAULT_SECRET;
-  const partnerSecret = partner?.spec.tls?.authoritySecretRef?.name ?? secret;
+  const [secret, partnerSecret] = caSecretNames(cluster, partner, flags);
   if (partner?.status?.clusterID !== undefined && cluster?.status?.clusterID === undefined)
     throw new PluginError(`only ${partnerName} has data, so its CA counts: run this command for ${partnerName}`);
   if (!cluster && (await session.client.find(secretKind, session.key(secret))))

@@ -44,8 +44,12 @@ function switchoverProgress(original: EtcdCluster, cluster: EtcdCluster, number:
     return canceledProgress(cluster, "a failover or a restore has replaced the switchover");
   if (switchovers > number && role === "Standby")
     return canceledProgress(cluster, `a later switchover has made ${String(name)} the primary again`);
-  if (switchovers >= number && role === "Primary")
+  if (switchovers >= number && role === "Primary") {
+    // Until the other site's status shows its new role, a command to switch back would be refused.
+    const possible = findCondition(cluster.status?.conditions, "SwitchoverPossible");
+    if (possible?.reason === "SwitchingOver") return { state: "Running", message: possible.message };
     return { state: "Done", message: `${cluster.metadata.name} is the primary, and ${String(name)} is its standby` };
+  }
   if (cluster.spec.partner?.switchover !== number)
     return canceledProgress(cluster, "spec.partner.switchover was changed");
   const progress = clusterProgress(cluster, ["SwitchoverBlocked", "StandbyBlocked", "PartnerUnreachable"], undefined);

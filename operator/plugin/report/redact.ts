@@ -1,4 +1,5 @@
 import type { KubeObject } from "../../kube/kube-object.ts";
+import { ANNOTATIONS } from "../../types/names.ts";
 import { withoutAuditLines } from "../../types/without-audit-lines.ts";
 
 const REDACTED = "(redacted)";
@@ -116,7 +117,9 @@ function redactedTermination(state: { readonly message?: string }): object {
   return state.message === undefined ? state : { ...state, message: redactedLog(state.message) };
 }
 
-const isSafeAnnotation = (name: string): boolean => /^(kvorum\.io|(pv|volume)\.kubernetes\.io)\//.test(name);
+/** The settings of a partner include its environment values. */
+const isSafeAnnotation = (name: string): boolean =>
+  name !== ANNOTATIONS.partnerSettings && /^(kvorum\.io|(pv|volume)\.kubernetes\.io)\//.test(name);
 
 function redactedAnnotations(annotations: Record<string, string>): Record<string, string> {
   return Object.fromEntries(

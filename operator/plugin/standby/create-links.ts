@@ -3,7 +3,16 @@ import { serviceKind } from "../../kube/kinds.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { follow, type Progress } from "../follow.ts";
 import type { Session } from "../session.ts";
-import { LINK_LABEL, linkHosts, linkService, linkServiceName, type StoredService } from "./link-service.ts";
+import {
+  LINK_LABEL,
+  linkHosts,
+  linkService,
+  linkServiceName,
+  missingLinks,
+  PUBLIC_LINK_REMEDY,
+  publicLinks,
+  type StoredService,
+} from "./link-service.ts";
 import type { Site } from "./partner-site.ts";
 
 /** The flags of the commands that create link Services. */
@@ -27,23 +36,46 @@ export async function createLinks(
   session: Session,
   name: string,
   count: number,
-  { annotation = {}, timeout }: LinkFlags,
+  flags: LinkFlags,
 ): Promise<readonly (string | undefined)[]> {
-  // An existing Service stays as it is, because a change can replace its load balancer.
-  for (const ordinal of await missingLinks(session, name, count)) {
+  await createMissingLinks(session, name, count, flags);
+  const services = await awaitLinks(session, name, count, flags);
+  const exposed = publicLinks(services);
+  if (exposed !== undefined) session.printNote(`warning: ${exposed}. ${PUBLIC_LINK_REMEDY}`);
+  return linkHosts(name, count, services);
+}
+
+/** Creates the link Services that are missing. An existing one stays as it is, because a change can replace its load balancer. */
+export async function createMissingLinks(
+  session: Session,
+  name: string,
+  count: number,
+  { annotation = {} }: LinkFlags,
+): Promise<void> {
+  for (const ordinal of missingLinks(name, count, await listLinks(session, name))) {
     await session.client.create(serviceKind, linkService(session.key(name), ordinal, annotation));
     session.printNote(`service/${linkServiceName(name, ordinal)} created`);
   }
-  let hosts: readonly (string | undefined)[] = [];
+}
+
+/** Returns a cluster's link Services once the first `count` have load balancers. */
+export async function awaitLinks(
+  session: Session,
+  name: string,
+  count: number,
+  { timeout }: LinkFlags,
+): Promise<readonly StoredService[]> {
+  let services: readonly StoredService[] = [];
   const progress = async (): Promise<Progress> => {
-    hosts = linkHosts(name, count, await listLinks(session, name));
+    services = await listLinks(session, name);
+    const hosts = linkHosts(name, count, services);
     const pending = hosts.flatMap((host, ordinal) => (host === undefined ? [linkServiceName(name, ordinal)] : []));
     return pending.length > 0
       ? { state: "Running", message: `waiting for the load balancers of ${pending.join(", ")}` }
       : { state: "Done", message: "" };
   };
   await follow(session, progress, timeout);
-  return hosts;
+  return services;
 }
 
 /**
@@ -53,7 +85,7 @@ export async function createLinks(
 export async function lostLinks({ session, cluster }: Site, count: number, primary: Site): Promise<readonly number[]> {
   const { metadata, spec } = primary.cluster;
   if (!spec.partner?.hosts || (await listLinks(primary.session, metadata.name)).length === 0) return [];
-  return missingLinks(session, cluster.metadata.name, count);
+  return missingLinks(cluster.metadata.name, count, await listLinks(session, cluster.metadata.name));
 }
 
 /** Creates a site's lost link Services, and gives the primary the hosts of their new load balancers. */
@@ -71,11 +103,7 @@ export async function replaceLinks(site: Site, count: number, primary: Site, fla
   site.session.printNote(`spec.partner.hosts of ${other} is now ${JSON.stringify(hosts)}: put that in its manifest.`);
 }
 
-async function missingLinks(session: Session, name: string, count: number): Promise<readonly number[]> {
-  const existing = new Set((await listLinks(session, name)).map(({ metadata }) => metadata.name));
-  return [...Array(count).keys()].filter((ordinal) => !existing.has(linkServiceName(name, ordinal)));
-}
-
-function listLinks(session: Session, name: string): Promise<readonly StoredService[]> {
+/** Lists the link Services of a cluster. */
+export function listLinks(session: Session, name: string): Promise<readonly StoredService[]> {
   return session.list(serviceKind, { [LINK_LABEL]: name });
 }

@@ -7,7 +7,15 @@ import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { Session } from "../session.ts";
 import type { Problem } from "../status/problems.ts";
 import { ignoreForbidden } from "../status/stale-status.ts";
-import { LINK_LABEL, linkedPods, linkHosts, linkServiceName, type StoredService } from "./link-service.ts";
+import {
+  LINK_LABEL,
+  linkedPods,
+  linkHosts,
+  linkServiceName,
+  PUBLIC_LINK_REMEDY,
+  publicLinks,
+  type StoredService,
+} from "./link-service.ts";
 
 /** Lists the steps of the standby's page that a site with a partner still lacks. */
 export async function setupProblems(session: Session, cluster: EtcdCluster): Promise<readonly Problem[]> {
@@ -16,7 +24,12 @@ export async function setupProblems(session: Session, cluster: EtcdCluster): Pro
     session.list(serviceKind, { [LINK_LABEL]: cluster.metadata.name }).catch(ignoreForbidden),
     session.list(userKind).catch(ignoreForbidden),
   ]);
-  return [...firstContactProblems(cluster), ...linkProblems(cluster, services), ...userProblems(cluster, users)];
+  return [
+    ...firstContactProblems(cluster),
+    ...linkProblems(cluster, services),
+    ...exposureProblems(cluster, services),
+    ...userProblems(cluster, users),
+  ];
 }
 
 /** These settings are optional, so they count as missing only until the sites have been in sync once. */
@@ -30,9 +43,9 @@ function firstContactProblems({ spec: { partner, access }, status }: EtcdCluster
   const noPeers = {
     reason: "NoPartnerPeers",
     message: "spec.partner.peers is empty, so the NetworkPolicy blocks the other site",
-    remedy: "List the addresses from which its connections arrive.",
+    remedy: "List the addresses from which its connections arrive, or remove the field to admit all.",
   };
-  const isBlocked = partner.peers.length === 0 && status?.restricted === true && access?.networkPolicy !== "None";
+  const isBlocked = partner.peers?.length === 0 && status?.restricted === true && access?.networkPolicy !== "None";
   return [...(partner.hosts ? [] : [noHosts]), ...(isBlocked ? [noPeers] : [])];
 }
 
@@ -43,8 +56,14 @@ function linkProblems(cluster: EtcdCluster, services: readonly StoredService[]):
   );
   // Without any such Service, the sites are connected in another way.
   if (services.length === 0 || missing.length === 0) return [];
-  const remedy = `Run "kubectl kvorum link ${metadata.name} -n ${metadata.namespace}", and put its output in the other site's spec.partner.hosts.`;
+  const remedy = `Run "kubectl kvorum add-standby" for the primary. It creates them, and gives their hosts to the other site.`;
   return [{ reason: "LinkMissing", message: `there is no load balancer for ${missing.join(", ")}`, remedy }];
+}
+
+function exposureProblems({ spec }: EtcdCluster, services: readonly StoredService[]): readonly Problem[] {
+  const isNarrowed = spec.partner?.peers !== undefined && spec.access?.networkPolicy !== "None";
+  const message = isNarrowed ? undefined : publicLinks(services);
+  return message === undefined ? [] : [{ reason: "LinkPublic", message, remedy: PUBLIC_LINK_REMEDY }];
 }
 
 function userProblems(cluster: EtcdCluster, users: readonly EtcdUser[]): readonly Problem[] {

@@ -1,3 +1,4 @@
+import { Option } from "commander";
 import {
   CHAIN_KEY,
   isIssuedBy,
@@ -9,10 +10,36 @@ import {
   type SecretData,
 } from "../../certificates/secret-data.ts";
 import { secretKind } from "../../kube/kinds.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { certificateSecretName, LABELS } from "../../types/names.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Session } from "../session.ts";
 import type { Site } from "./partner-site.ts";
+
+const DEFAULT_SECRET = "shared-ca";
+
+/** The flag of the commands that share a CA. */
+export interface CAFlags {
+  readonly caSecret?: string;
+}
+
+/** Returns the option `--ca-secret`. */
+export function caSecretOption(): Option {
+  return new Option(
+    "--ca-secret <name>",
+    `the CA's Secret in a site whose spec names none (default: ${DEFAULT_SECRET})`,
+  );
+}
+
+/** Returns the names of the CA's Secrets in a cluster's site and in its partner's. */
+export function caSecretNames(
+  cluster: EtcdCluster | undefined,
+  partner: EtcdCluster | undefined,
+  { caSecret }: CAFlags,
+): readonly [own: string, partner: string] {
+  const own = cluster?.spec.tls?.authoritySecretRef?.name ?? caSecret ?? DEFAULT_SECRET;
+  return [own, partner?.spec.tls?.authoritySecretRef?.name ?? caSecret ?? own];
+}
 
 /** The Secret in which a site gets the CA. */
 export interface CATarget {
@@ -59,15 +86,23 @@ export async function writeSharedCA(targets: readonly CATarget[], data: SecretDa
   for (const [index, { session, cluster, secret }] of targets.entries()) {
     const metadata = { ...session.key(secret), labels: { [LABELS.authorityOf]: cluster } };
     const object = { metadata, type: "kubernetes.io/tls", data };
+    if (Object.entries(data).every(([key, value]) => (existing[index]?.data?.[key] ?? "") === (value ?? ""))) continue;
     if (existing[index]) await session.client.mergePatch(secretKind, session.key(secret), { data });
     else await session.client.create(secretKind, object);
     session.printNote(`secret/${secret} of ${cluster} ${existing[index] ? "patched" : "created"}`);
   }
 }
 
-async function findTarget({ session, cluster, secret }: CATarget): Promise<{ readonly data?: SecretData } | undefined> {
+/** Reads the Secret of a target. Throws if it exists for another purpose. */
+export async function findTarget({
+  session,
+  cluster,
+  secret,
+}: CATarget): Promise<{ readonly data?: SecretData } | undefined> {
   const found = await session.client.find(secretKind, session.key(secret));
   if (found && found.metadata.labels?.[LABELS.authorityOf] !== cluster)
-    throw new PluginError(`the Secret ${session.namespace}/${secret} lacks the label ${LABELS.authorityOf}=${cluster}`);
+    throw new PluginError(
+      `the Secret ${session.namespace}/${secret} lacks the label ${LABELS.authorityOf}=${cluster}: if it has another purpose, choose a name with --ca-secret`,
+    );
   return found;
 }

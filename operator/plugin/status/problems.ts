@@ -31,6 +31,7 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["StandbyInSync", "False"],
   ["StandbyInSync", "Unknown"],
   ["FailoverPossible", "False"],
+  ["SwitchoverPossible", "False"],
   ["SpaceLow", "True"],
   ["VolumesKept", "True"],
   ["PolicyApplied", "False"],
@@ -38,6 +39,10 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["MajorityColocated", "True"],
   ["Paused", "True"],
 ];
+const MESSAGE_PREFIXES: Readonly<Partial<Record<ClusterConditionType, string>>> = {
+  FailoverPossible: "a failover would not work: ",
+  SwitchoverPossible: "a switchover would be refused: ",
+};
 /**
  * The condition reasons that are not reported, because they are normal or because `backupProblems` already covers them.
  * `AsWanted` means that the cluster matches its spec, and `NotFounded` means that it is not bootstrapped yet.
@@ -103,13 +108,15 @@ function conditionProblems(cluster: EtcdCluster): readonly Problem[] {
     const reason = condition.reason as ClusterReason;
     // Degraded names the same members, and may have a more specific reason.
     if (type === "Progressing" && reason === "MemberUnhealthy" && hasSpecificCause(status?.conditions)) return [];
+    // A rolling update only postpones a switchover.
+    if (type === "SwitchoverPossible" && reason !== "SwitchoverBlocked") return [];
     const runbook = RUNBOOKS[reason];
     const remedies: Readonly<Record<string, string>> = {
       SurvivorFound: recoveryAdvice(cluster),
       Paused: "Set spec.paused to false.",
     };
     const remedy = remedies[reason] ?? (runbook && `Follow docs/runbooks/${runbook}.`);
-    const prefix = type === "FailoverPossible" ? "a failover would not work: " : "";
+    const prefix = MESSAGE_PREFIXES[type] ?? "";
     return [{ reason, message: prefix + condition.message.replaceAll(runbookSuffix(reason), ""), remedy }];
   });
 }

@@ -23,6 +23,15 @@ function clientRules({ access, service }: EtcdCluster["spec"]): NetworkPolicy["s
 }
 
 /**
+ * Returns the ingress rules for the other site. Without `peers`, they admit all sources, for the same reason. No list of
+ * ranges would do that, because Cilium matches no node with an `ipBlock`. A cluster with a partner requires TLS.
+ */
+function partnerRules({ partner }: EtcdCluster["spec"]): NetworkPolicy["spec"]["ingress"] {
+  const ports = [tcp(PORTS.client), tcp(PORTS.peer)];
+  return partner && !partner.peers ? [{ ports }] : rulesFor(partner?.peers ?? [], ports);
+}
+
+/**
  * The default sources for the metrics port. They select namespaces and not pod labels, because any tenant can label its
  * own pods.
  */
@@ -63,7 +72,7 @@ export function networkPolicy(cluster: EtcdCluster, operatorNamespace: string): 
       ingress: [
         { from: [members, ...(isTakingOver(cluster.status) ? [{ podSelector: {} }] : [])], ports: [tcp(PORTS.peer)] },
         { from: [operator, jobs], ports: [tcp(PORTS.client), tcp(PORTS.peer)] },
-        ...rulesFor(spec.partner?.peers ?? [], [tcp(PORTS.client), tcp(PORTS.peer)]),
+        ...partnerRules(spec),
         ...clientRules(spec),
         ...rulesFor(spec.access?.metrics ?? MONITORING_PEERS, [tcp(PORTS.metrics)]),
         { ports: [tcp(PORTS.health)] },

@@ -14,13 +14,13 @@ export const PARTNER = {
   type: "object",
   description:
     "The other site of a primary and its standby. An EtcdCluster that is created with a partner joins it as the standby, and ignores bootstrap.restore and bootstrap.takeOver.",
-  required: ["name", "namespace", "peers"],
+  required: ["name", "namespace"],
   properties: {
     ...ADDRESS,
     peers: {
       ...ACCESS.properties.clients,
       description:
-        "NetworkPolicy peers from which the other site's members and operator connect to the client and peer ports.",
+        "NetworkPolicy peers from which the other site's members and operator connect to the client and peer ports. If unset, these ports admit every source, because a load balancer hides the addresses. They always require a certificate. [] admits none.",
     },
     hosts: {
       type: "array",
@@ -54,6 +54,9 @@ export const PARTNER_STATUS = {
       enum: ["Primary", "Standby", "Switching"],
     },
     switchovers: int32("The highest number that a switchover has used."),
+    authRevision: int64(
+      "On a standby, the revision of the users and roles. The EtcdUsers are compared when it changes.",
+    ),
     lagRevisions: int64(
       "How many revisions the standby's newest member was behind the primary. Absent if no member of one site responds, or if the standby is not behind and is not known to share the primary's history.",
     ),

@@ -18,9 +18,10 @@ export const CLUSTER_CONDITIONS = {
     "One node, or one zone of several, runs a majority of the voters. Other clusters lack this condition.",
   StandbyInSync:
     "A member of the standby has every acknowledged write. A cluster without a partner lacks this condition.",
-  SwitchoverPossible: "This standby can become the primary. The message shows the value to set, or the obstacle.",
+  SwitchoverPossible:
+    "The standby can become the primary. In both sites, the message shows the value to set, or the obstacle.",
   FailoverPossible:
-    "This standby could serve writes after a failover, if its primary were lost now. The message shows any obstacle.",
+    "The standby could serve writes after a failover, if its primary were lost now. In both sites, the message shows any obstacle.",
   Hibernated: "The cluster is scaled to 0, and its data is kept.",
   Paused: "The operator makes no changes to the cluster, because spec.paused is true.",
 } as const;

@@ -89,6 +89,10 @@ export interface SiteReport {
   /** The IDs of the current and of the removed members, as it has applied them. */
   readonly members: readonly HexId[];
   readonly removed: readonly HexId[];
+  /** It changes with every user, role and password. */
+  readonly authRevision?: number;
+  /** The hash of the last compaction. Members with the same data have the same hash for the same `range`. */
+  readonly compactionHash?: { readonly range: string; readonly hash: number };
 }
 
 /** The states in which a waiting pod builds a new cluster beside its member's data, for a failover in place. */

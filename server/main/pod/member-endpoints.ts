@@ -18,12 +18,14 @@ const PERMIT_PATH = "/kvorum/v1/permit";
 const VERIFY_PATH = "/kvorum/v1/verify";
 const PROMOTE_PATH = "/kvorum/v1/promote";
 const ADMIT_PATH = "/kvorum/v1/admit";
+const REPORT_PATH = "/kvorum/v1/report";
 const OPERATOR_PATHS: ReadonlySet<string> = new Set([
   IDENTITY_PATH,
   PERMIT_PATH,
   VERIFY_PATH,
   PROMOTE_PATH,
   ADMIT_PATH,
+  REPORT_PATH,
 ]);
 const MAX_REQUEST_ID_LENGTH = 128;
 
@@ -45,6 +47,8 @@ export interface MemberEndpoints {
   readonly promote: (request: PromotionRequest) => string | undefined;
   /** Ends the hold on the clients of this incarnation's data. Resolves with the reason if the request is rejected. */
   readonly admit: (clusterUid: string) => Promise<string | undefined>;
+  /** Replaces the operator's report, which the identity returns. */
+  readonly keepReport: (report: string) => void;
 }
 
 /**
@@ -83,6 +87,8 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
         return checkMethod(request, "POST") ?? handlePromote(endpoints, request);
       case ADMIT_PATH:
         return checkMethod(request, "POST") ?? handleAdmit(endpoints, request);
+      case REPORT_PATH:
+        return checkMethod(request, "POST") ?? handleReport(endpoints, request);
       case "/version":
         // Before peers use joint consensus, they check the version of every member, including a newly added member that
         // has not started yet.
@@ -145,6 +151,12 @@ async function handleAdmit({ admit }: MemberEndpoints, { body = "" }: SimpleRequ
   if (clusterUid === undefined) return errorResponse(400, 'the body must be {"clusterUid": UID}');
   const refusal = await admit(clusterUid);
   return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
+}
+
+function handleReport({ keepReport }: MemberEndpoints, { body }: SimpleRequest): SimpleResponse {
+  if (body === undefined) return errorResponse(413, `a report must not exceed ${String(MAX_BODY_BYTES)} bytes`);
+  keepReport(body);
+  return json(200, {});
 }
 
 function readId(body: string, field: string): string | undefined {

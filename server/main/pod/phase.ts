@@ -9,6 +9,7 @@ import type { Damage } from "../../ports/damage-error.ts";
 import type { RequestedPass } from "../verification/data-verifier.ts";
 import type { PeerCheck } from "./peer-checks.ts";
 import type { ProgressReport } from "./progress-report.ts";
+import type { OperatorReport } from "./operator-report.ts";
 import type { SiteReport } from "./site-report.ts";
 import type { SpaceReport } from "./space-report.ts";
 
@@ -64,6 +65,7 @@ export interface IdentityResponse extends Pod, ProgressReport {
   readonly lastEntry?: Node["lastEntry"];
   readonly space?: SpaceReport | undefined;
   readonly site?: SiteReport | undefined;
+  readonly operatorReport?: OperatorReport | undefined;
   /** Present while the running member sends its clients to the others. */
   readonly impairment?: ImpairmentCause;
   /** While the member waits to join an etcd with TLS, the results of its calls to that etcd's peer URLs. */

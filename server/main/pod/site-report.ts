@@ -15,12 +15,17 @@ export interface SiteReport {
   /** The IDs of the members and of the removed members, as this member has applied them. */
   readonly members: readonly string[];
   readonly removed: readonly string[];
+  /** It changes with every user, role and password. */
+  readonly authRevision: number;
+  /** The hash of the last compaction. Members with the same data have the same hash for the same `range`. */
+  readonly compactionHash: { readonly range: string; readonly hash: number } | undefined;
   /** The operator of the last release fails over in place only if it finds this. */
   readonly canPromote: true;
 }
 
 /** Builds the field `site` of a member's identity. */
-export function siteReport({ machine: { membership }, selfId }: Node, config: Config): SiteReport {
+export function siteReport({ machine: { membership, auth, mvcc }, selfId }: Node, config: Config): SiteReport {
+  const [last] = mvcc.cachedHashes();
   return {
     role: siteRole(membership.members, selfId),
     switchovers: membership.switchovers,
@@ -28,6 +33,8 @@ export function siteReport({ machine: { membership }, selfId }: Node, config: Co
     autoCompaction: Object.values(config.autoCompaction).join(" "),
     members: membership.members.map(({ id }) => hexId(id)),
     removed: membership.removedIds.map(hexId),
+    authRevision: auth.revision,
+    compactionHash: last && { range: `${String(last.compactRevision)}-${String(last.revision)}`, hash: last.hash },
     canPromote: true,
   };
 }

@@ -34,10 +34,6 @@ async function prepareEast(two) {
   const spec = { clusterRef: { name: "east" }, permissions: [{ prefix: "/app/", access: "Read" }] };
   for (const name of ["gone", "cut"]) await two.sites.east.applyKvorum("EtcdUser", name, spec);
   await two.sites.east.kubectl("wait", "etcduser/gone", "etcduser/cut", "--for=condition=Ready", "--timeout=2m");
-  // The harness provides the load balancers of three pods.
-  await two.shell(
-    "kubectl kvorum link east --context east --replicas 3 --dry-run | kubectl create --context east -f -",
-  );
 }
 
 /** Connects to the pod itself, because a member with the alarm is not ready. */

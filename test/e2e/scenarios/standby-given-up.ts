@@ -14,10 +14,7 @@ export const scenario: Scenario = {
   needsS3: true,
   run: (test) =>
     TwoSites.run(test, async (two) => {
-      // The harness provides the load balancers of three pods.
-      const link =
-        "kubectl kvorum link east --context east --replicas 3 --dry-run | kubectl create --context east -f -";
-      await two.setUp({ spec: { replicas: 1 }, beforeStandby: () => two.shell(link) });
+      await two.setUp({ spec: { replicas: 1 } });
       await returnFromOlderVolume(two);
       await restorePrimary(two);
       await loseStandbySite(two);

@@ -381,7 +381,17 @@ export const CASES: readonly RuleCase[] = [
   {
     name: "a failover would not work",
     series: { [clusterSeries("condition", ',type="FailoverPossible"')]: constant(0) },
-    firing: [{ alert: "KvorumFailoverImpeded", summary: "The standby db could not serve writes after a failover." }],
+    firing: [{ alert: "KvorumFailoverImpeded", summary: "EtcdCluster db and its partner could not fail over." }],
+  },
+  {
+    name: "a switchover would be refused",
+    series: { [reasonSeries("SwitchoverPossible", "SwitchoverBlocked")]: constant(1) },
+    firing: [{ alert: "KvorumSwitchoverBlocked", summary: "EtcdCluster db and its partner could not switch over." }],
+  },
+  {
+    name: "a rolling update postpones a switchover",
+    series: { [reasonSeries("SwitchoverPossible", "RolloutInProgress")]: constant(1) },
+    firing: [],
   },
   {
     name: "a rehearsal (a test restore of a backup) has failed",

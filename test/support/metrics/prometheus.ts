@@ -104,7 +104,7 @@ export function selectorsOf(expression: string): readonly string[] {
 
 /** Checks whether a query selects series that only a cluster with a partner has. */
 export function needsStandby(expression: string): boolean {
-  return /kvorum_cluster_standby_|type="(?:StandbyInSync|FailoverPossible)"/.test(expression);
+  return /kvorum_cluster_standby_|type="(?:StandbyInSync|SwitchoverPossible|FailoverPossible)"/.test(expression);
 }
 
 /** Returns every `expr` in a JSON value, with Grafana's variables substituted. */

@@ -51,6 +51,7 @@ export const RELEASE_ONLY: readonly string[] = [
   "standby-copies",
   "release",
   "arm64",
+  "scenarios/add-standby",
   "scenarios/api-server-down",
   "scenarios/archive-gap",
   "scenarios/damage-two",

@@ -79,6 +79,7 @@ export async function observePartner(
     usedSwitchover: (isAwaited ? spec.partner?.switchover : status?.partner?.switchovers) ?? 0,
     release: own.objects.settings.compatibility,
     pods,
+    report: probed.flatMap(({ report }) => report ?? []).toSorted((a, b) => a.ageMs - b.ageMs)[0],
     misplaced,
     probedMs: own.probedMs,
     lastSyncTime: status?.partner?.lastSyncTime,
@@ -109,7 +110,7 @@ function compareSites(
   probed: readonly ProbedPartnerPod[],
   listed: readonly Member[] | undefined,
 ): ComparedSites {
-  const pods = probed.map(({ volume: _volume, ...pod }) => {
+  const pods = probed.map(({ volume: _volume, report: _report, ...pod }) => {
     return { ...pod, memberId: listed?.find((member) => partnerOrdinal(address, member) === pod.ordinal)?.id };
   });
   if (cluster.status?.clusterID === undefined && !isAwaitingPartner(cluster))

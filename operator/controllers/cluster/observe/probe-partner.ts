@@ -5,6 +5,7 @@ import { memberCommonName } from "../../../resources/tls/cluster-certificates.ts
 import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { isFirstIncarnation } from "../../../types/cluster/incarnation.ts";
+import type { ReceivedReport } from "../../../types/cluster/operator-report.ts";
 import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
 import { memberClientUrl, peerUrl, podName, type ClusterAddress } from "../../../types/names.ts";
 import { probeProcess, type ProbeDependencies } from "./probe-members.ts";
@@ -13,7 +14,10 @@ import { probeProcess, type ProbeDependencies } from "./probe-members.ts";
 const FIRST_PODS = Math.ceil(MAX_REPLICAS / 2);
 
 /** A pod of the other site. It has `volume` if that holds a member with this cluster's ID. */
-export type ProbedPartnerPod = Omit<PartnerPod, "memberId"> & { readonly volume?: StandbyVolume };
+export type ProbedPartnerPod = Omit<PartnerPod, "memberId"> & {
+  readonly volume?: StandbyVolume;
+  readonly report?: ReceivedReport;
+};
 
 /**
  * Probes the partner's pods with the ordinals in `known`. If none is known, a new site tries all, and others the first.
@@ -58,6 +62,7 @@ async function probePartnerPod(
     hasData: identity.volume !== "Empty" || !isFirstIncarnation(identity.clusterUid),
     problem: ("message" in process ? process.message : undefined) ?? "it does not serve",
     ...(volume && { volume }),
+    ...(identity.operatorReport && { report: identity.operatorReport }),
   };
   if (process.kind !== "Running") return responding;
   const admitsMembers = process.site?.peerNames.includes(memberCommonName(metadata.name)) === true;

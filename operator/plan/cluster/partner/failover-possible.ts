@@ -1,22 +1,21 @@
-import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
-import type { ConditionUpdate } from "../../../types/condition.ts";
+import type { Finding } from "../../../types/cluster/operator-report.ts";
 import { formatBytes } from "../../../types/format-bytes.ts";
+import { canRestartOnNode } from "../lifecycle/node-obstacles.ts";
 import { survivors } from "../lifecycle/survivors.ts";
 import { isOutOfReach, unhealthyPodMessage } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import { promotionObstacle, usableSurvivors } from "./promote-volume.ts";
 
-type Update = ConditionUpdate<"FailoverPossible"> & { readonly reason: ClusterReason };
-
-const type = "FailoverPossible";
-
 /** Computes whether a standby would serve writes after a failover in place, so that its owner learns of it in time. */
-export function failoverPossible(observation: Observation): Update {
-  const best = usableSurvivors(observation)[0] ?? survivors(observation)[0];
+export function failoverFinding(observation: Observation): Finding {
+  const { name, paused } = observation.cluster;
+  if (paused) return impeded(`${name} is paused: set spec.paused to false`);
+  const usable = usableSurvivors(observation);
+  const best = usable[0] ?? survivors(observation)[0];
   const silent = observation.pods.find(isOutOfReach);
   if (!best && silent) {
     const message = unhealthyPodMessage(observation, silent.ordinal);
-    return { type, status: "Unknown", reason: "MembersUnreachable", message };
+    return { status: "Unknown", reason: "MembersUnreachable", message };
   }
   if (!best) return impeded("no member of the standby is running");
   const { dbSize, dbSizeQuota = Infinity, space } = best.process;
@@ -29,9 +28,11 @@ export function failoverPossible(observation: Observation): Update {
     return impeded(`the key index fills the memory of ${best.name}, ${rejects}: raise spec.resources.limits.memory`);
   const obstacle = promotionObstacle(observation, best);
   if (obstacle !== undefined) return impeded(obstacle);
-  return { type, status: "True", reason: "FailoverReady", message: "an intact member can be promoted on its volume" };
+  if (!usable.some(({ ordinal }) => canRestartOnNode(observation, ordinal)))
+    return impeded(`a failover restarts ${best.name}, whose node is cordoned or down: uncordon or repair that node`);
+  return { status: "True", reason: "FailoverReady", message: "an intact member can be promoted on its volume" };
 }
 
-function impeded(message: string): Update {
-  return { type, status: "False", reason: "FailoverImpeded", message };
+function impeded(message: string): Finding {
+  return { status: "False", reason: "FailoverImpeded", message };
 }

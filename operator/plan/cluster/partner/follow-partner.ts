@@ -6,6 +6,7 @@ import { removeLostVoter, repair } from "../membership/repair.ts";
 import { grow } from "../membership/replicas.ts";
 import type { Observation } from "../observation.ts";
 import { dependsOnPartner, type Partner } from "./observed-partner.ts";
+import { currentReport } from "./operator-report.ts";
 import { partnerProblem, partnerRunning, fitProblem } from "./site-members.ts";
 import { blindSpot } from "./second-primary.ts";
 
@@ -33,8 +34,9 @@ export function followPartner(observation: Observation): Decision | undefined {
 /** Records the partner's cluster ID. The pods come first, because a cluster with an ID gets no defaults of a new one. */
 export function joinPartner(observation: Observation, partner: Partner): Decision | undefined {
   const primary = partnerRunning(observation).find(({ healthy }) => healthy);
-  if (partner.mayBootstrap && partner.pods.every(({ hasData }) => hasData !== true))
-    return createPair(observation, partner);
+  const isEmpty = partner.pods.every(({ hasData }) => hasData !== true);
+  if (isEmpty && partner.report?.hasHadData) return blocked(observation, lostDataMessage(observation, partner));
+  if (isEmpty && partner.mayBootstrap) return createPair(observation, partner);
   if (!primary || !observation.members || partner.role !== "Standby") {
     const remedy = partner.pods.some(({ hasData }) => hasData)
       ? `${partner.name} has the data, so recover or fail over there`
@@ -48,11 +50,23 @@ export function joinPartner(observation: Observation, partner: Partner): Decisio
   return act({ kind: "LatchCluster", clusterId: primary.clusterId }, "JoiningPartner", message);
 }
 
+/** Only a person can choose between a backup and an empty cluster. */
+function lostDataMessage({ cluster }: Observation, { name, report }: Partner): string {
+  const restore =
+    report?.role === "Primary"
+      ? `restore a backup in place in ${name}`
+      : 'delete both EtcdClusters, restore a backup into a new one, and run "kubectl kvorum add-standby"';
+  const cause = `${name} has lost its data, or the pods that hold it do not respond, so ${cluster.name} starts no empty cluster`;
+  return `${cause}. To continue from a backup, ${restore}. To start empty, delete ${name} with its PVCs, and create it again`;
+}
+
 /**
- * Creates a pair from two sites without data. Each starts its pods, so that the other can see their empty volumes. The
- * site whose name sorts first then bootstraps as any cluster does, so no two manifests can disagree about it.
+ * Creates a pair from two new sites. Each starts its pods, so that the other can see their empty volumes, and its report
+ * that it has never had data. The site whose name sorts first then bootstraps as any cluster does, so no two manifests
+ * can disagree about it.
  */
-function createPair(observation: Observation, { name, pods }: Partner): Decision | undefined {
+function createPair(observation: Observation, partner: Partner): Decision | undefined {
+  const { name, pods } = partner;
   const { cluster, statefulSet } = observation;
   const scaling = (statefulSet?.replicas ?? 0) < cluster.desired ? grow(observation) : undefined;
   if (scaling) return scaling;
@@ -65,7 +79,11 @@ function createPair(observation: Observation, { name, pods }: Partner): Decision
       isPartnerNew ? `${cause}; two new sites need the same spec.replicas to form a pair` : cause,
     );
   }
-  if (cluster.name < name) return undefined;
+  if (cluster.name < name) {
+    const remedy = `if this lasts, check that its operator runs and is upgraded, and that spec.partner of ${name} names ${cluster.name}`;
+    const message = `waiting for ${name} to confirm that it is new: ${remedy}`;
+    return currentReport(partner) ? undefined : wait("JoiningPartner", message, RETRY_MS.pod);
+  }
   return (
     restartOutdated(observation) ?? wait("JoiningPartner", `waiting for ${name} to become the primary`, RETRY_MS.pod)
   );

@@ -1,4 +1,5 @@
 import type { SiteRole } from "../../../types/cluster-spec/partner-schema.ts";
+import type { ReceivedReport } from "../../../types/cluster/operator-report.ts";
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import type { ClusterAddress } from "../../../types/names.ts";
@@ -28,6 +29,8 @@ export interface Partner extends ClusterAddress {
   readonly quotaBytes: number;
   /** The partner's members. If none is known, these are its first pods. */
   readonly pods: readonly PartnerPod[];
+  /** The newest report of the partner's operator that one of its pods has. */
+  readonly report: ReceivedReport | undefined;
   /** An own member that was added for the other role, by a request that a switchover has overtaken. */
   readonly misplaced: { readonly id: HexId; readonly ordinal: number | undefined } | undefined;
   /** The time before the first member was probed. */

@@ -6,10 +6,9 @@ import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { isOutOfReach, unhealthyPodMessage } from "../member-pod.ts";
 import { hasServingQuorum } from "../quorum.ts";
-import { failoverPossible } from "./failover-possible.ts";
 import { dependsOnPartner, isPaired, partnerPrimary, type Partner } from "./observed-partner.ts";
+import { possibleConditions } from "./possible-conditions.ts";
 import { hasDiverged, isLevel, membersByRole, partnerProblem, switchoverCount } from "./site-members.ts";
-import { switchoverObstacle } from "./switch-over.ts";
 
 type Update = ConditionUpdate<"StandbyInSync" | "SwitchoverPossible" | "FailoverPossible"> & {
   readonly reason: ClusterReason;
@@ -17,8 +16,6 @@ type Update = ConditionUpdate<"StandbyInSync" | "SwitchoverPossible" | "Failover
 
 /** Each refresh of `lastSyncTime` costs a status write, which causes another reconcile. */
 const SYNC_REFRESH_MS = 10_000;
-/** The reasons of a standby that matches its spec, apart from a requested switchover. */
-const SETTLED_REASONS: ReadonlySet<ClusterReason> = new Set(["AsWanted", "SwitchingOver", "SwitchoverBlocked"]);
 
 /** Computes `status.partner`. An in-place restore keeps the previous value, because it may be rolled back. */
 export function partnerStatus(
@@ -38,11 +35,13 @@ export function partnerStatus(
   const lagRevisions = previousLag ?? Math.max(0, lead);
   // The sites are probed at different times, so a level standby can seem to be ahead. Any other one has no lag to report.
   const hasLag = primary.length > 0 && standby.length > 0 && (hasCommonHistory || lead > 0);
+  const authRevision = Math.max(0, ...standby.filter(isLevel).map(({ site }) => site?.authRevision ?? 0));
   return {
     name,
     namespace,
     role,
     switchovers: switchoverCount(observation),
+    ...(role === "Standby" && authRevision > 0 && { authRevision }),
     ...(hasLag && { lagRevisions }),
     ...(lastSyncTime !== undefined && { lastSyncTime }),
   };
@@ -53,9 +52,7 @@ export function partnerConditions(observation: Observation, decision: Decision):
   const { partner } = observation;
   if (!partner || !isPaired(observation)) return [];
   const inSync = { type: "StandbyInSync", ...syncState(observation, partner) } as const;
-  return partner.role === "Standby"
-    ? [inSync, switchoverPossible(observation, decision), failoverPossible(observation)]
-    : [inSync];
+  return [inSync, ...possibleConditions(observation, partner, decision)];
 }
 
 function syncState(observation: Observation, { name, role, pods, lastSyncTime }: Partner): Omit<Update, "type"> {
@@ -87,14 +84,6 @@ function syncState(observation: Observation, { name, role, pods, lastSyncTime }:
     reason: "PartnerUnreachable",
     message: partnerProblem(observation) + age,
   };
-}
-
-function switchoverPossible(observation: Observation, { reason, message }: Decision): Update {
-  const type = "SwitchoverPossible";
-  const obstacle = SETTLED_REASONS.has(reason) ? switchoverObstacle(observation) : message;
-  if (obstacle !== undefined) return { type, status: "False", reason: "SwitchoverBlocked", message: obstacle };
-  const next = String(switchoverCount(observation) + 1);
-  return { type, status: "True", reason: "InSync", message: `to switch over, set spec.partner.switchover to ${next}` };
 }
 
 function newestRevision(members: readonly RunningMember[]): number {

@@ -4,7 +4,7 @@ import { act, RETRY_MS, wait } from "../make-decision.ts";
 import { damagedVoters } from "../known-damage.ts";
 import { memberName } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { partnerRunning, fitProblem, switchoverCount } from "./site-members.ts";
+import { isLevel, partnerRunning, fitProblem, switchoverCount } from "./site-members.ts";
 import { runningProcesses } from "../running-processes.ts";
 
 /** The settings that would change for the clients if they differed between the sites. */
@@ -25,8 +25,8 @@ export function switchOver(observation: Observation): Decision | undefined {
 
 /** Describes what keeps a standby whose members are healthy from becoming the primary. */
 export function switchoverObstacle(observation: Observation): string | undefined {
-  const failing = observation.partner?.pods.find(({ running }) => !running?.healthy || running.isLearner);
-  if (failing) return `${failing.name} is not a healthy voter (${failing.running?.errors[0] ?? failing.problem})`;
+  const failing = failingPartnerPod(observation);
+  if (failing) return `${failing.name} is not a healthy voter (${failing.cause})`;
   const [damaged] = damagedVoters(observation);
   if (damaged) return `${memberName(observation, damaged)} has damaged data: replace that member first`;
   const own = runningProcesses(observation.pods);
@@ -37,7 +37,29 @@ export function switchoverObstacle(observation: Observation): string | undefined
   const all = [...own, ...partnerRunning(observation)];
   const [differing] = Object.entries(SHARED_SETTINGS).find(([, read]) => new Set(all.map(read)).size > 1) ?? [];
   if (differing !== undefined) return `the members run with different settings: give both sites the same ${differing}`;
-  return fitProblem(observation) ?? authProblem(observation);
+  return fitProblem(observation) ?? hashProblem(observation) ?? authProblem(observation);
+}
+
+/** Finds a pod of the other site whose member does not serve a linearizable read. */
+export function failingPartnerPod({
+  partner,
+}: Observation): { readonly name: string; readonly cause: string } | undefined {
+  const pod = partner?.pods.find(({ running }) => !running || !isLevel(running));
+  return pod && { name: pod.name, cause: pod.running?.errors[0] ?? pod.problem };
+}
+
+/** The members compare these hashes themselves, but only when they get the request. */
+function hashProblem({ pods, partner }: Observation): string | undefined {
+  const hashes = [
+    ...(partner?.pods ?? []),
+    ...pods.map(({ name, process }) => ({ name, running: process.kind === "Running" ? process : undefined })),
+  ].flatMap(({ name, running }) => (running?.site?.compactionHash ? [{ name, ...running.site.compactionHash }] : []));
+  for (const { name, range, hash } of hashes) {
+    const other = hashes.find((candidate) => candidate.range === range && candidate.hash !== hash);
+    if (other)
+      return `${name} and ${other.name} have other data: find the wrong member with "etcdctl endpoint hashkv", and replace it`;
+  }
+  return undefined;
 }
 
 /** The new primary would apply its own spec, and thereby lock clients out or let everyone in. */

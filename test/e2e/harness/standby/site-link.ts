@@ -40,10 +40,9 @@ export const serviceAddress = (site, name) =>
   site.kubectl("get", "service", name, "--output=jsonpath={.spec.clusterIP}");
 
 /** Acts as the cloud: gives each of the manual's LoadBalancer Services a relay, once that Service exists. */
-export async function provideLoadBalancers(cleanUp, sites) {
-  // The page waits for all of east's before it creates west's.
+export async function provideLoadBalancers(cleanUp, sites, replicas) {
   const services = Object.entries(sites).flatMap(([name, site]) =>
-    [0, 1, 2].map((ordinal) => [site, `${name}-${ordinal}-link`] as const),
+    Array.from({ length: replicas }, (_, ordinal) => [site, `${name}-${ordinal}-link`] as const),
   );
   for (const [index, [site, service]] of services.entries()) await provideLoadBalancer(cleanUp, site, service, index);
 }

@@ -52,6 +52,17 @@ export class TwoSites {
 
   /** Follows the manual until the standby has its users. Both sites get `spec` too. */
   async setUp({ spec = {}, beforeStandby = async () => undefined } = {}) {
+    await this.startPrimary(spec);
+    await this.sites.east.startS3();
+    await beforeStandby();
+    await Promise.all([
+      this.follow("Add a standby"),
+      provideLoadBalancers(this.cleanUp, this.sites, spec.replicas ?? 3),
+    ]);
+  }
+
+  /** Starts both operators, and `east` with authentication and the user `app`. */
+  async startPrimary(spec) {
     const { test, cleanUp, sites } = this;
     await sites.east.open();
     cleanUp.defer(() => sites.east.remove());
@@ -70,11 +81,6 @@ export class TwoSites {
     const permissions = [{ prefix: "/app/", access: "ReadWrite" }];
     await sites.east.applyKvorum("EtcdUser", "app", { clusterRef: { name: "east" }, login: "Password", permissions });
     await sites.east.kubectl("wait", "etcdcluster/east", "etcduser/app", "--for=condition=Ready", "--timeout=10m");
-    await sites.east.startS3();
-    await beforeStandby();
-    const fields = Object.entries(spec).map(([field, value]) => `\n  ${field}: ${JSON.stringify(value)}`);
-    const withSpec = (commands) => commands.replace("auth: { enabled: true }", (auth) => auth + fields.join(""));
-    await Promise.all([this.follow("Add a standby", withSpec), provideLoadBalancers(cleanUp, sites)]);
   }
 
   /**
@@ -84,10 +90,7 @@ export class TwoSites {
   async follow(section, edit = (commands) => commands, old = "east") {
     const typed = RUNBOOK_COMMANDS.get(section) ?? /```sh\n([^]*?)```/.exec(PAGES.split(`## ${section}\n`)[1])[1];
     const named = old === "east" ? typed : typed.replaceAll(/\b(east|west)\b/g, otherSite);
-    const commands = edit(named).replaceAll(
-      /(east|west), namespace: shop/g,
-      (_, name) => `${name}, namespace: ${this.sites[name].namespace}`,
-    );
+    const commands = edit(named);
     const startMs = Date.now();
     const inOtherSite = `kubectl config use-context ${otherSite(old)} >/dev/null\n`;
     const { stdout, stderr } = await this.shell(inOtherSite + commands, old);

@@ -124,6 +124,9 @@ export class SimulatedMembers {
   readonly calls: string[] = [];
   /** The names of the pods whose peer port the operator cannot reach, although they run. */
   readonly hiddenFromOperator = new Set<string>();
+  /** The pods that only the other site's operator cannot reach. */
+  readonly hiddenFromPartner = new Set<string>();
+  readonly #operatorReports = new WeakMap<PodProcess, { readonly text: string; readonly atMs: number }>();
   readonly space = new SimulatedSpace();
   readonly faults = new SimulatedFaults();
   /** The members of an existing etcd that an EtcdCluster takes over, by host. */
@@ -215,7 +218,10 @@ export class SimulatedMembers {
     inspectServer?.([this.podCertificate(process.podName).raw]);
     switch (pathname) {
       case "/kvorum/v1/identity":
-        return json(200, this.#identity(process));
+        return json(200, { ...this.#identity(process), operatorReport: this.#operatorReport(process) });
+      case "/kvorum/v1/report":
+        this.#operatorReports.set(process, { text: body, atMs: this.#nowMs() });
+        return json(200, {});
       case "/kvorum/v1/permit":
         return this.#acceptPermit(process, JSON.parse(body ?? "") as SignedPermit);
       case "/kvorum/v1/verify":
@@ -230,6 +236,11 @@ export class SimulatedMembers {
         return json(404, {});
     }
   };
+
+  #operatorReport(process: PodProcess): object | undefined {
+    const report = this.#operatorReports.get(process);
+    return report && { text: report.text, ageMs: this.#nowMs() - report.atMs };
+  }
 
   #admit({ clusterUid, disk, image }: PodProcess, request): PeerResponse {
     if (image.includes(IMAGE_WITHOUT_HOLD)) return json(404, {});
@@ -271,7 +282,8 @@ export class SimulatedMembers {
   /** Only the operator of the other site calls a pod by its name. */
   #processAt(hostname: string): PodProcess | undefined {
     if (this.processes.has(hostname) || this.allRafts.some(({ isCut }) => isCut)) return this.processes.get(hostname);
-    return this.processes.values().find(({ podName, cluster }) => hostname === `${podName}.${cluster}-peers.ns.svc`);
+    const reachable = this.processes.values().filter(({ podName }) => !this.hiddenFromPartner.has(podName));
+    return reachable.find(({ podName, cluster }) => hostname === `${podName}.${cluster}-peers.ns.svc`);
   }
 
   #sourceAt(hostname: string) {

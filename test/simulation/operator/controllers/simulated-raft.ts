@@ -104,6 +104,7 @@ export class SimulatedRaft {
       switchovers: this.switchovers,
       members: this.members.map((member) => member.id),
       removed: this.removed,
+      authRevision: this.users.revision,
     };
   }
 

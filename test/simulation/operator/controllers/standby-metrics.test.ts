@@ -31,6 +31,7 @@ test("a standby has the series that the chart's alerts and dashboard select", as
     'kvorum_cluster_condition type="FailoverPossible"': 1,
     'kvorum_cluster_condition type="StandbyInSync"': 1,
     'kvorum_cluster_condition_reason type="StandbyInSync"': 1,
+    'kvorum_cluster_condition_reason type="SwitchoverPossible"': 1,
     kvorum_cluster_standby_lag_revisions: 0,
     kvorum_cluster_standby_last_sync_timestamp_seconds:
       Date.parse(simulation.cluster("y").status.partner.lastSyncTime) / 1000,

@@ -206,6 +206,9 @@ test("a standby keeps its last healthy member, and can fail over as soon as it h
 
 test("a switchover does not bring back a user that the primary has just deleted", async () => {
   await createSites(ONE);
+  // Without the revision of the users, the EtcdUser's status stays as it was, as it does in the first seconds.
+  const siteOf = raft.siteOf.bind(raft);
+  raft.siteOf = (id) => ({ ...siteOf(id), authRevision: undefined });
   simulation.objects.create("users", etcdUser());
   await simulation.settle();
   // Both sites share a namespace here, so the user moves, and leaves its account behind.

@@ -1,6 +1,9 @@
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { onTestFinished, describe, expect, test, vi } from "vitest";
+import { fetchIdentity, sendOperatorReport } from "../../../../operator/etcd/identity.ts";
+import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
+import { LastOperatorReport } from "../../../../server/main/pod/operator-report.ts";
 import {
   memberEndpointHandler,
   memberPeerHandler,
@@ -29,6 +32,7 @@ async function serve(
     verify: () => true,
     promote: () => undefined,
     admit: async () => undefined,
+    keepReport: () => undefined,
     ...endpoints,
   });
   const handler = memberPeerHandler(endpointHandler, () => raft, onOperatorHost);
@@ -159,4 +163,22 @@ test.each([
 ])("the request to verify %s, while a member runs is %s, gets the status %i", async (body, isRunning, status) => {
   const url = await serve({ verify: () => isRunning });
   expect((await send(`${url}/kvorum/v1/verify`, "POST", body)).status).toBe(status);
+});
+
+test("the identity returns the operator's last report with its age, unless that is too large", async () => {
+  let nowMs = 0;
+  const last = new LastOperatorReport({ monotonicMs: () => nowMs });
+  const url = await serve({
+    keepReport: (text) => last.replace(text),
+    identity: () => ({ ...IDENTITY, operatorReport: last.current }),
+  });
+  const switchover = { status: "False", reason: "SwitchoverBlocked", message: "why" } as const;
+  const report = { role: "Standby", hasHadData: true, switchover } as const;
+  const unknown = { ...switchover, reason: "OfALaterRelease" } as never;
+  expect(await sendOperatorReport(url, { ...report, failover: unknown }, peerRequest)).toEqual({ kind: "Accepted" });
+  nowMs += 500;
+  expect((await send(`${url}/kvorum/v1/report`, "POST", "x".repeat(70_000))).status).toBe(413);
+  expect((await fetchIdentity(url)).identity.operatorReport).toEqual({ ...report, ageMs: 500 });
+  await send(`${url}/kvorum/v1/report`, "POST", "{");
+  expect((await fetchIdentity(url)).identity).toEqual(IDENTITY);
 });

@@ -155,6 +155,12 @@ export class DisasterMoves {
     return objects.delete("pods", pod);
   }
 
+  /** Loses every volume of a site, whose EtcdCluster stays. */
+  loseDisks(name) {
+    const lost = this.claims(name).filter(({ metadata }) => this.loseDisk(name, metadata.name.split("-").at(-1)));
+    return lost.length > 0 && this.#settle();
+  }
+
   /** Loses the disk of a primary that has only one voter, as it has just after a failover. */
   loseOnlyVoter(name) {
     const [voter, other] = this.primaryOf(name)?.voters ?? [];
@@ -219,8 +225,9 @@ export class DisasterMoves {
   }
 
   switchOver(name) {
-    if (this.condition(name, "SwitchoverPossible")?.status !== "True") return false;
-    return requestSwitchover(this.#simulation, name, this.cluster(name).status.partner.switchovers + 1);
+    const { role, switchovers } = this.cluster(name)?.status?.partner ?? {};
+    if (role !== "Standby" || this.condition(name, "SwitchoverPossible")?.status !== "True") return false;
+    return requestSwitchover(this.#simulation, name, switchovers + 1);
   }
 
   /** Requests a failover or a recovery, whatever the status advises. */

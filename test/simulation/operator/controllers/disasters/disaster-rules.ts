@@ -30,6 +30,8 @@ export class DisasterRules {
       const rival = this.#moves.visiblePrimary(otherSite(cluster));
       if (mode === "New" && this.#moves.disks(otherSite(cluster)).some(({ memberId }) => memberId !== undefined))
         this.#brokenByPermit = new BrokenRule("primary", `${cluster} starts empty, although its partner has data`);
+      if (mode === "New" && moves.cluster(otherSite(cluster))?.status?.clusterID !== undefined)
+        this.#brokenByPermit = new BrokenRule("primary", `${cluster} starts empty, although its partner has had data`);
       if (isVoter && rival && (mode !== "Adopt" || rival !== disk.raft))
         this.#brokenByPermit = new BrokenRule("primary", `${cluster} gets a permit to ${mode} beside a primary`);
     };

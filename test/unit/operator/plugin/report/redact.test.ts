@@ -59,6 +59,7 @@ test("the metrics lose the tenants, and the reason for a rejected policy", () =>
 test("redaction removes an object's third-party annotations, environment values, quoted logs and URL credentials", () => {
   const annotations = {
     "kubectl.kubernetes.io/last-applied-configuration": "hidden",
+    "kvorum.io/partner-settings": "hidden",
     "kvorum.io/tls-mode": "Required",
   };
   const spec = { env: [{ name: "TOKEN", value: "hidden" }], proxy: "http://me:hidden@proxy:3128" };

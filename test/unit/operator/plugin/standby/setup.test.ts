@@ -193,6 +193,14 @@ describe("copy-users", () => {
     expect([(await run(COPY)).stderr, west.writes]).toEqual([expect.stringContaining("the message of Stale"), []]);
   });
 
+  test("copies a user that has no password because authentication is off", async () => {
+    createPair();
+    east.objects.delete("secrets", "app");
+    reportUser("False", "AuthDisabled", east);
+    west.after("create", () => reportUser("False", "AuthDisabled"));
+    expect([(await run(COPY)).code, copies()]).toEqual([0, ["app"]]);
+  });
+
   test("writes nothing to a primary", async () => {
     createPair("Primary");
     expect([(await run(COPY)).code, west.writes]).toEqual([1, []]);
@@ -212,4 +220,20 @@ test("status says which steps of the setup are missing", async () => {
   reportUser("True", "UserReady");
   west.report({ partner: { lastSyncTime: "2026-01-01T00:00:00Z" } });
   expect(await reasons()).toEqual(["NoBackupSchedule"]);
+});
+
+test.each([
+  ["SwitchoverBlocked", ["SwitchoverBlocked"]],
+  ["RolloutInProgress", []],
+])("status of a primary whose switchover is not possible because of %s reports %j", async (reason, problems) => {
+  const partner = { ...west.partner, role: "Primary", lastSyncTime: "2026-01-01T00:00:00Z" };
+  west.create("Primary", { partner, conditions: [...SERVING, condition("SwitchoverPossible", "False", reason)] });
+  expect(await reasons()).toEqual([...problems, "NoBackupSchedule"]);
+});
+
+test("switchover ends only once the former primary has noticed it", async () => {
+  west.create("Standby", { conditions: [...SERVING, condition("SwitchoverPossible", "True", "InSync")] });
+  const conditions = [...SERVING, condition("SwitchoverPossible", "False", "SwitchingOver")];
+  west.after("patch", () => west.report({ partner: { role: "Primary", switchovers: 1 }, conditions }));
+  expect((await run("switchover west --timeout 1ms")).stderr).toMatch(/timed out.*the message of SwitchingOver/);
 });

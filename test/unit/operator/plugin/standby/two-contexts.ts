@@ -92,11 +92,12 @@ export function useTwoContexts() {
 }
 
 /** Runs the plugin. `input` yields the lines that the user types. */
-export async function run(commandLine, input = []) {
+export async function run(commandLine, input = [], { isTTY = false } = {}) {
   const printed = { stdout: "", stderr: "" };
   const [stdout, stderr] = ["stdout", "stderr"].map(
     (name) => new Writable({ write: (data, _encoding, done) => done(void (printed[name] += data)) }),
   );
-  const code = await pluginMain(commandLine.split(" "), { stdin: Readable.from(input), stdout, stderr });
+  const stdin = Object.assign(Readable.from(input), { isTTY });
+  const code = await pluginMain(commandLine.split(" "), { stdin, stdout, stderr });
   return { code, ...printed };
 }

@@ -19,10 +19,11 @@ function standby(partnerPods = PRIMARY, fields = {}, overrides = {}) {
   });
 }
 
+const NEW_SITE = { role: "Standby", hasHadData: false, ageMs: 0 };
 const awaiting = (pods, overrides = {}) =>
   standby(
     pods,
-    { isAwaited: true, mayBootstrap: true },
+    { isAwaited: true, mayBootstrap: true, report: NEW_SITE },
     { recorded: {}, pods: [waiting(0, "Empty")], members: undefined, ...overrides },
   );
 
@@ -48,6 +49,8 @@ describe("a new site", () => {
   test.each([
     ["its partner's name sorts first", [{ ...empty, ordinal: 0 }], { name: "a" }, {}, "for a to become the primary"],
     ["it may not bootstrap", [{ ...empty, ordinal: 0 }], { mayBootstrap: false }, {}, "remove spec.partner"],
+    ["its partner has not reported", [{ ...empty, ordinal: 0 }], { report: undefined }, {}, "confirm that it is new"],
+    ["the report is old", [{ ...empty, ordinal: 0 }], { report: { ...NEW_SITE, ageMs: 120_000 } }, {}, "confirm that"],
     ["the member list is unknown", PRIMARY, {}, { members: undefined }, "y has the data"],
     ["the partner is unhealthy", [partnerPod(0, { healthy: false })], {}, {}, "y responds, but has no quorum"],
     ["a switchover is under way", PRIMARY, { role: "Switching" }, {}, "a new cluster joins its partner"],

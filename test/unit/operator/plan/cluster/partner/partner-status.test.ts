@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { partnerStatus } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
+import { partnerConditions, partnerStatus } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
 import { timestamp } from "../../../../../../operator/types/condition.ts";
-import { NOW_MS, observed, unreachable } from "../../observed.ts";
+import { claim, NOW_MS, observed, unreachable } from "../../observed.ts";
 import { cutOff, failingOver, partner, partnerPod, STANDBY_SITE } from "./sites.ts";
 
 /** Returns a primary at revision 7, whose standby has these members. */
@@ -73,4 +73,32 @@ test.each([
   ["goes otherwise", undefined, undefined],
 ])("the status of a partner that is gone %s", (_, replacement, status) => {
   expect(partnerStatus(observed(1, { replacement }), { name: "y" }, false)).toEqual(status);
+});
+
+const READY = { status: "True", reason: "InSync", message: "" };
+const REPORT = { role: "Standby", hasHadData: true, switchover: READY, failover: READY, ageMs: 0 };
+
+test.each([
+  ["is ready", {}, REPORT, "True InSync, True InSync"],
+  ["has stopped", {}, { ...REPORT, ageMs: 120_000 }, "False SwitchoverBlocked, False FailoverImpeded"],
+  ["has never reported", {}, undefined, "Unknown PartnerUnreachable, Unknown PartnerUnreachable"],
+  ["is out of reach", undefined, undefined, "False SwitchoverBlocked, Unknown PartnerUnreachable"],
+  ["has missed a switchover", {}, { ...REPORT, role: "Primary" }, "False SwitchingOver, Unknown PartnerUnreachable"],
+])(
+  "a primary says whether a switchover and a failover are possible if the standby's operator %s",
+  (_, member, report, expected) => {
+    const pods = [partnerPod(0, member && { site: STANDBY_SITE }, "y0")];
+    const observation = observed(1, { partner: partner("Primary", pods, { report }) });
+    const [, ...possible] = partnerConditions(observation, plan(observation));
+    expect(possible.map(({ status, reason }) => `${status} ${reason}`).join(", ")).toBe(expected);
+  },
+);
+
+test("a standby cannot fail over while the volume of its only member is tied to a cordoned node", () => {
+  const claims = [claim(0, { node: { name: "n", state: "Ready", isCordoned: true } })];
+  const observation = observed(1, { claims, partner: partner("Standby", [partnerPod(0, {})]) });
+  expect(partnerConditions(observation, plan(observation)).at(-1)).toMatchObject({
+    status: "False",
+    message: expect.stringContaining("uncordon"),
+  });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { failoverPossible } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
+import { failoverFinding } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
 import { prepareSeed, promotableCopies } from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting, replacing } from "../../observed.ts";
@@ -50,7 +50,7 @@ describe("a failover in place", () => {
     ["True", cutOff(0)],
     ["False", cutOff(0, { dbSizeQuota: 4096 })],
   ])("is announced with FailoverPossible %s", (status, member) => {
-    expect(failoverPossible(failingOver([member])).status).toBe(status);
+    expect(failoverFinding(failingOver([member])).status).toBe(status);
   });
 
   const finishing = (promotion, overrides = {}) =>

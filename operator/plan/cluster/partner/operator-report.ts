@@ -1,0 +1,34 @@
+import type { Finding, OperatorReport } from "../../../types/cluster/operator-report.ts";
+import { truncateMessage } from "../../backup/status-message.ts";
+import type { Decision } from "../decision.ts";
+import type { Observation } from "../observation.ts";
+import { failoverFinding } from "./failover-possible.ts";
+import { isPaired, type Partner } from "./observed-partner.ts";
+import { switchoverFinding } from "./switchover-possible.ts";
+
+/** A running operator renews its report every ten seconds. This limit outlasts its restart and a change of its leader. */
+const REPORT_LIFETIME_MS = 120_000;
+
+/** Computes what this site's operator tells the partner's. Returns undefined without a partner. */
+export function operatorReport(observation: Observation, decision: Decision): OperatorReport | undefined {
+  const { partner, recorded, replacement, cluster } = observation;
+  if (!partner) return undefined;
+  const { role } = partner;
+  const hasHadData = recorded.clusterId !== undefined || replacement !== undefined || cluster.adopt !== undefined;
+  if (role === "Switching" || !isPaired(observation)) return { role, hasHadData };
+  return {
+    role,
+    hasHadData,
+    switchover: shortened(switchoverFinding(observation, partner, decision)),
+    ...(role === "Standby" && { failover: shortened(failoverFinding(observation)) }),
+  };
+}
+
+/** Returns the partner's report, unless its operator has stopped renewing it. */
+export function currentReport({ report }: Partner): OperatorReport | undefined {
+  return report && report.ageMs < REPORT_LIFETIME_MS ? report : undefined;
+}
+
+function shortened(finding: Finding): Finding {
+  return { ...finding, message: truncateMessage(finding.message) };
+}

@@ -1,0 +1,81 @@
+import { isSame } from "../../kube/merge-patch.ts";
+import { ETCD_CLUSTER_SPEC, type EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
+import type { Schema } from "../../types/schema/schema.ts";
+
+/** A switchover needs these to be equal, so a standby has none of its own. */
+const SHARED_SETTINGS: readonly string[] = ["server.compatibility", "server.autoCompaction", "limits", "audit", "auth"];
+
+/** The inputs of a three-way merge. A setting is named by its path, followed by the key of a list's entry: `env TZ`. */
+export interface Versions {
+  /** The settings that the last run copied. */
+  readonly last: unknown;
+  readonly wanted: unknown;
+  readonly current: unknown;
+}
+
+/** A standby's spec with the primary's changes. */
+export interface MergedSettings {
+  readonly spec: EtcdClusterSpec;
+  readonly changed: readonly string[];
+  /** The settings that the standby's site has changed, and that differ from the primary's. */
+  readonly own: readonly string[];
+}
+
+/** Gives a standby each wanted setting that its site has not changed since the last run. Those in `fixed` stay. */
+export function mergeSettings(versions: Versions, fixed: readonly string[]): MergedSettings {
+  const [changed, own]: [string[], string[]] = [[], []];
+  const choose = (field: string, { last, wanted, current }: Versions): unknown => {
+    if (fixed.includes(field) || isSame(wanted, current)) return current;
+    const isOwn = !SHARED_SETTINGS.includes(field) && !isSame(last, current);
+    (isOwn ? own : changed).push(field);
+    return isOwn ? current : wanted;
+  };
+  const spec = combine(ETCD_CLUSTER_SPEC, "", versions, { whole: [...fixed, ...SHARED_SETTINGS], choose });
+  return { spec: spec as EtcdClusterSpec, changed, own };
+}
+
+/** Removes these settings from a spec. The result lacks their defaults. */
+export function withoutSettings(spec: object, fields: readonly string[]): object {
+  const choose = (field: string, { current }: Versions): unknown => (fields.includes(field) ? undefined : current);
+  const versions = { last: undefined, wanted: undefined, current: spec };
+  return combine(ETCD_CLUSTER_SPEC, "", versions, { whole: fields, choose }) as object;
+}
+
+interface Rules {
+  /** The settings that are not divided into their parts. */
+  readonly whole: readonly string[];
+  readonly choose: (field: string, versions: Versions) => unknown;
+}
+
+/** Builds a value from the choice for each of its settings. A part that is left without a setting disappears. */
+function combine(schema: Schema, field: string, versions: Versions, rules: Rules): unknown {
+  const [listKey] = schema["x-kubernetes-list-map-keys"] ?? [];
+  const all = [versions.last, versions.wanted, versions.current];
+  // An empty list can mean something else than an absent one.
+  const isKeyedList = listKey !== undefined && !all.some((value) => isSame(value, []));
+  const isDivisible = schema.type === "object" && !schema.required && schema["x-kubernetes-map-type"] !== "atomic";
+  if (rules.whole.includes(field) || !(isKeyedList || isDivisible)) return rules.choose(field, versions);
+  const [last, wanted, current] = all.map((value) => partsOf(value, listKey));
+  const parts = mergedKeys([...(current?.keys() ?? [])], [...(wanted?.keys() ?? [])]).flatMap((key) => {
+    const inner = { last: last?.get(key), wanted: wanted?.get(key), current: current?.get(key) };
+    const name = isKeyedList ? `${field} ${key}` : `${field}${field && "."}${key}`;
+    const value = combine(schema.properties?.[key] ?? {}, name, inner, rules);
+    return value === undefined ? [] : [[key, value] as const];
+  });
+  if (parts.length === 0) return isSame(versions.current, {}) ? {} : undefined;
+  return isKeyedList ? parts.map(([, value]) => value) : Object.fromEntries(parts);
+}
+
+/** Keeps the current order, and puts a new key after its predecessor, because a variable may refer to an earlier one. */
+function mergedKeys(current: readonly string[], wanted: readonly string[]): readonly string[] {
+  return wanted.reduce(
+    (keys, key, index) =>
+      keys.includes(key) ? keys : keys.toSpliced(keys.indexOf(wanted[index - 1] ?? "") + 1, 0, key),
+    current,
+  );
+}
+
+function partsOf(value: unknown, listKey: string | undefined): ReadonlyMap<string, unknown> {
+  if (listKey === undefined || !Array.isArray(value)) return new Map(Object.entries(value ?? {}));
+  return new Map(value.map((entry: Readonly<Record<string, unknown>>) => [String(entry[listKey]), entry]));
+}

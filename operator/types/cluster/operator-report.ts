@@ -1,0 +1,28 @@
+import type { SiteRole } from "../cluster-spec/partner-schema.ts";
+import type { Condition } from "../condition.ts";
+import type { ClusterReason } from "./condition-reason.ts";
+
+/** What one operator has found out about a condition of both sites. */
+export interface Finding {
+  readonly status: Condition["status"];
+  readonly reason: ClusterReason;
+  readonly message: string;
+}
+
+/**
+ * What a site's operator tells the other site's, through the memory of its own pods. It never repeats the other's
+ * findings, so that none outlives its cause.
+ */
+export interface OperatorReport {
+  readonly role: SiteRole;
+  /** False only for a site that is new, whose empty volumes are therefore no loss. */
+  readonly hasHadData: boolean;
+  readonly switchover?: Finding;
+  /** Only a standby has it. */
+  readonly failover?: Finding;
+}
+
+/** A report as a pod returns it. */
+export interface ReceivedReport extends OperatorReport {
+  readonly ageMs: number;
+}
