@@ -21,6 +21,7 @@ export type KnownDefaults = { readonly [Name in keyof Defaults]?: Defaults[Name]
 export interface SettingsEvidence {
   /** What the pod template and the NetworkPolicy have now. */
   readonly applied?: KnownDefaults;
+  readonly hasTemplate?: boolean;
   /** What the volumes of a deleted cluster record. */
   readonly adopted?: KnownDefaults;
   /** What the members of the primary run with. */
@@ -87,7 +88,7 @@ export function effectiveSettings(cluster: EtcdCluster, evidence: SettingsEviden
 /** Returns the sources that depend on where the cluster's data comes from, the weakest first. */
 function originSources(
   cluster: EtcdCluster,
-  { adopted, primary }: SettingsEvidence,
+  { adopted, primary, hasTemplate }: SettingsEvidence,
 ): readonly (KnownDefaults | undefined)[] {
   const { spec, status = {} } = cluster;
   if (wasBootstrapped(cluster)) return [recordedDefaults(status)];
@@ -96,6 +97,7 @@ function originSources(
     const tlsMode = spec.auth?.enabled === true ? "Required" : "Optional";
     return [{ ...NEW, tlsMode, retention: NO_COMPACTION, hasRequests: false, defragment: "Disabled" }, adopted];
   }
+  const { retention, requests } = status.defaults ?? {};
   // Clients may already have a plaintext address.
   const isPlaintext = status.endpoints !== undefined && (status.tls?.mode ?? "Disabled") === "Disabled";
   return [
@@ -105,8 +107,10 @@ function originSources(
     { networkPolicy: adopted?.networkPolicy },
     // The history of an etcd is not Kvorum's to delete.
     spec.bootstrap?.takeOver && { compatibility: "v3.6", retention: NO_COMPACTION },
+    // Pods may already run with the defaults of an earlier release.
+    hasTemplate ? { retention: retention ?? NO_COMPACTION, hasRequests: requests ?? false } : undefined,
     // A standby compacts its primary's history after a switchover.
-    isAwaitingPartner(cluster) ? { retention: primary?.retention ?? status.defaults?.retention } : undefined,
+    isAwaitingPartner(cluster) ? { retention: primary?.retention ?? retention } : undefined,
   ];
 }
 

@@ -30,6 +30,7 @@ export function observeSettings(
       ...(template && { compatibility: podEtcdRelease(template), tlsMode: podTlsMode(template) }),
       ...(hasObject(cluster, informers.networkPolicies, memberObjectName(name)) && { networkPolicy: true }),
     },
+    hasTemplate: template !== undefined,
     adopted: { ...adoptedRecord(cluster, objects).settings, networkPolicy: readRecord(claims).settings.networkPolicy },
     primary,
     // The API server gives a rule that has a `default` or a `max` a `defaultRequest`.

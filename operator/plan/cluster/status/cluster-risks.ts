@@ -50,6 +50,11 @@ const RULES: Readonly<Record<string, (setup: Setup) => string | false>> = {
     !settings.networkPolicy &&
     spec.access?.networkPolicy !== "None" &&
     "every pod can reach the members: set spec.access.clients",
+  OpenPorts: ({ spec: { service, access, partner }, settings }) =>
+    settings.networkPolicy &&
+    (((service?.type ?? "ClusterIP") !== "ClusterIP" && !access?.clients) ||
+      (partner !== undefined && !partner.peers)) &&
+    "the NetworkPolicy admits every address: list them in spec.access.clients for an exposed Service, and in spec.partner.peers for a partner",
   NoCompaction: ({ settings }) =>
     !settings.autoCompaction &&
     "the history fills the quota unless a client compacts it: set spec.server.autoCompaction.retention to 1h, or to 0s if a client does",

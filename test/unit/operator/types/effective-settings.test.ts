@@ -53,6 +53,8 @@ test.each([
   ["an adoption with a record", ADOPT, {}, { adopted: { retention: "720h" } }, { ...HOUR, retention: "720h" }],
   ["a new cluster beside the volumes of another", {}, {}, { adopted: { retention: "0s" } }, HOUR],
   ["a takeover", { bootstrap: { takeOver: { endpoints: ["http://a:2379"] } } }, {}, {}, undefined],
+  ["a cluster that an earlier release began to create", {}, {}, { hasTemplate: true }, undefined],
+  ["a cluster that is being created", {}, NEW_STATUS, { hasTemplate: true }, HOUR],
   ["a new pair", PARTNER, {}, {}, HOUR],
   ["the standby of a primary without compaction", PARTNER, NEW_STATUS, { primary: { retention: "0s" } }, undefined],
   ["a standby that has lost sight of that primary", PARTNER, { defaults: { retention: "0s" } }, {}, undefined],

@@ -42,6 +42,9 @@ test.each([
     },
     [],
   ],
+  [{ spec: { service: { type: "NodePort" } } }, ["OpenPorts"]],
+  [{ spec: { service: { type: "NodePort" }, access: { clients: [] } } }, []],
+  [{ spec: { partner: { name: "y", namespace: "ns" } } }, ["OpenPorts"]],
   [{ volumeNodes: [{}] }, ["LocalVolumes"]],
   [{ volumeNodes: [{ hasKarpenter: true }], spec: { autoReplace: { nodeGoneFor: "10m" } } }, ["NodeConsolidation"]],
   [
