@@ -1,15 +1,12 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parse } from "yaml";
 import { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
+import { createReadmeCluster } from "../harness/readme-cluster.ts";
 
 const WRITES_PER_SECOND = 200;
 const MAX_WRITE_GAP_MS = 2000;
@@ -74,17 +71,14 @@ export const scenario: Scenario = {
  * that uses the connection Secret keeps its access while authentication is turned on.
  */
 async function checkReadmeCluster(test: TestCase): Promise<void> {
-  const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
-  await test.apply(parse(/```yaml\n(apiVersion: kvorum.io[^`]*kind: EtcdCluster[^`]*)```/.exec(readme)[1]));
   const clusterRef = { name: "example" };
   const permissions = [{ access: "ReadWrite", prefix: "/shop/" }];
   await test.applyKvorum("EtcdUser", "limited", { clusterRef, permissions });
-  await test.kubectl("wait", "--for=condition=Ready", "etcdcluster/example", "--timeout=5m");
+  const cluster = await createReadmeCluster(test, 0);
   const isWithheld = '--for=jsonpath={.status.conditions[?(@.type=="Ready")].reason}=AuthDisabled';
   await test.kubectl("wait", isWithheld, "etcduser/limited", "--timeout=60s");
   test.check(!(await test.objects.secret("limited")), "without spec.auth, a user gets no Secret");
 
-  const cluster = test.observe("example", 0);
   const connection = await test.certificate("example-connection", "example-client");
   await test.applyKvorum("EtcdUser", "everyone", {
     clusterRef,
@@ -102,6 +96,7 @@ async function checkReadmeCluster(test: TestCase): Promise<void> {
   test.check(first === "etcdserver: permission denied,done", `its Secret is limited from the start: ${first}`);
   results.add(await put(cluster, connection, "/other"));
   test.check([...results].join() === "done", `the connection Secret has kept its access: ${[...results].join()}`);
+  await test.checkInvariants(cluster);
   await test.kubectl("delete", "etcdcluster/example", "etcduser/limited", "etcduser/everyone", "--timeout=60s");
 }
 
