@@ -2,9 +2,11 @@ import { secretText } from "../../certificates/secret-data.ts";
 import type { MemberClients, MemberTls } from "../../etcd/endpoint-clients.ts";
 import { withPeerTls, type PeerRequest } from "../../etcd/peer-request.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { clientServiceName } from "../../types/names.ts";
+import { certificateSecretName, clientServiceName } from "../../types/names.ts";
 import { certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { keyText } from "../../kube/object-key.ts";
+import { isOwnerless } from "../own-object.ts";
 
 /** Returns etcd clients for a cluster's members. Over TLS they present the operator's certificate, if it has one. */
 export function clusterClients(
@@ -32,7 +34,7 @@ export function partnerAccess(
   cluster: EtcdCluster,
   partnerName: string,
 ): { readonly members: MemberClients; readonly requestPeer: PeerRequest } | undefined {
-  const own = operatorIdentity({ informers }, cluster);
+  const own = operatorIdentity({ informers }, cluster) ?? identityIn(retainedSecret({ informers }, cluster), cluster);
   const tls = own && { ...own, version: `${own.version}/${partnerName}`, serverName: clientServiceName(partnerName) };
   return tls && { members: members.withTls(tls), requestPeer: withPeerTls(requestPeer, tls) };
 }
@@ -47,7 +49,19 @@ function operatorIdentity(
   dependencies: Pick<ControllerDependencies, "informers">,
   cluster: EtcdCluster,
 ): MemberTls | undefined {
-  const secret = certificateSecret(dependencies, cluster, "Operator");
+  return identityIn(certificateSecret(dependencies, cluster, "Operator"), cluster);
+}
+
+/** Retained volumes keep the former cluster's Secret. The site must see its partner before it advises their adoption. */
+function retainedSecret(
+  { informers }: Pick<ControllerDependencies, "informers">,
+  { metadata: { namespace, name } }: EtcdCluster,
+): StoredSecret | undefined {
+  const secret = informers.secrets.get(keyText({ namespace, name: certificateSecretName(name, "Operator") }));
+  return secret && isOwnerless(name, secret) ? secret : undefined;
+}
+
+function identityIn(secret: StoredSecret | undefined, cluster: EtcdCluster): MemberTls | undefined {
   if (secret && !identities.has(secret)) identities.set(secret, parseIdentity(secret, cluster));
   return secret && identities.get(secret);
 }

@@ -39,3 +39,12 @@ test("the new site joins once a backup is restored in the primary", async () => 
   await waitForRoles(course.simulation, "Primary,Standby");
   expect(course.moves.cluster("y").status.clusterID).toBe(course.moves.cluster("x").status.clusterID);
 });
+
+test("a standby that is created again on its retained volumes sees its primary before any adoption", async () => {
+  const course = await DisasterCourse.start();
+  onTestFinished(() => course.simulation.stop());
+  await course.play("deleteSite", ["y"]);
+  await course.play("applyManifest", ["y"]);
+  expect(course.moves.claims("y")).not.toEqual([]);
+  expect(course.moves.condition("y", "Ready").message).not.toContain("cannot see");
+});
