@@ -104,6 +104,15 @@ test.each([
   expect([first.isEnabled, hasAuth()]).toEqual([isEnabled, isEnabled]);
 });
 
+test("authentication stays on in a cluster with neither spec.auth nor EtcdUsers", async () => {
+  course = await AccessCourse.start();
+  for (const { metadata } of course.objects.list("users")) course.objects.delete("users", metadata.name);
+  await course.simulation.settle(AUTH_ON);
+  await course.simulation.settle({ auth: null });
+  await course.restore();
+  expect(hasAuth()).toBe(true);
+});
+
 test("a new cluster keeps the users that it has no EtcdUsers for, and starts with its spec.auth", async () => {
   course = await AccessCourse.start();
   course.simulation.beforeReconcile = undefined;
