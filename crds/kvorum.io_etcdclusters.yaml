@@ -2386,7 +2386,7 @@ spec:
                       reason:
                         type: string
                         maxLength: 4096
-                        description: A name for the risk, such as NoBackups.
+                        description: A name for the risk, such as NoBackupSchedule.
                       message:
                         type: string
                         maxLength: 4096

@@ -11,7 +11,7 @@ export const RISKS = {
     type: "object",
     required: ["reason", "message"],
     properties: {
-      reason: text("A name for the risk, such as NoBackups."),
+      reason: text("A name for the risk, such as NoBackupSchedule."),
       message: text("The risk, and what to set."),
     },
   },

@@ -26,7 +26,8 @@ const MIN_CORES_FOR_IO_THREADS = 4;
 
 /** Each rule returns the risk and its remedy, if it applies. A choice that the spec states is no risk. */
 const RULES: Readonly<Record<string, (setup: Setup) => string | false>> = {
-  NoBackups: ({ schedules }) => schedules.length === 0 && "no schedule takes backups: create an EtcdBackupSchedule",
+  NoBackupSchedule: ({ schedules }) =>
+    schedules.length === 0 && "no schedule takes backups: create an EtcdBackupSchedule",
   BackupsOnVolume: ({ schedules }) =>
     schedules.length > 0 &&
     schedules.every(({ store }) => store.persistentVolumeClaim) &&

@@ -70,7 +70,7 @@ test("a new cluster compacts and has requests, without a restart, and its status
     autoCompaction: { retention: "1h" },
     requests: REQUESTS,
   });
-  expect(risks()).toEqual(["NoBackups", "FewMembers", "NoAuthentication", "NoMemoryLimit"]);
+  expect(risks()).toEqual(["NoBackupSchedule", "FewMembers", "NoAuthentication", "NoMemoryLimit"]);
 });
 
 test("0s turns the compaction off, and removing it brings the default back", async () => {

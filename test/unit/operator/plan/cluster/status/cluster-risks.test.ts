@@ -17,7 +17,7 @@ function reasonsOf({ spec = {}, status = {}, ...setup }) {
 
 test.each([
   [{}, []],
-  [{ schedules: [] }, ["NoBackups"]],
+  [{ schedules: [] }, ["NoBackupSchedule"]],
   [
     { schedules: [{ store: { persistentVolumeClaim: {} } }] },
     ["BackupsOnVolume", "BackupsUnencrypted", "NoArchive", "NoRehearsal", "NoRetention"],
