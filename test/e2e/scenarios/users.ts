@@ -79,6 +79,7 @@ async function checkReadmeCluster(test: TestCase): Promise<void> {
   await test.kubectl("wait", isWithheld, "etcduser/limited", "--timeout=60s");
   test.check(!(await test.objects.secret("limited")), "without spec.auth, a user gets no Secret");
 
+  cluster.observer.useTls(await test.certificate("example-kvorum-operator", "example-client"));
   const connection = await test.certificate("example-connection", "example-client");
   await test.applyKvorum("EtcdUser", "everyone", {
     clusterRef,
