@@ -18,6 +18,7 @@ import type { TemplateChange } from "../../../resources/workload/template-change
 import type { DesiredObject } from "../../../resources/cluster-objects.ts";
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
 import { FINALIZERS } from "../../../types/names.ts";
 import { durationMs } from "../../../types/schema/duration.ts";
 import { adoptedRecord } from "../claim-records.ts";
@@ -156,7 +157,8 @@ export async function observeCluster(
   const located = await withNodes(nodes, objects, await withMountFailures(dependencies.client, objects, observation));
   const checked = await withDryRuns(dependencies.client, cluster, objects, located);
   const preferredClient = () => (takeover ? sourceClient(takeover, pods) : observedPartner?.primaryClient);
-  const effective = observeSettings(dependencies, cluster, objects, primaryDefaults(checked));
+  const effective =
+    isAwaitingPartner(cluster) && observeSettings(dependencies, cluster, objects, primaryDefaults(checked));
   return { observation: checked, objects: { ...objects, ...effective }, desiredResources, preferredClient };
 }
 
