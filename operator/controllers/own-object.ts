@@ -15,6 +15,15 @@ export function ownObject<T extends KubeObject>({ metadata: { uid } }: Owner, ob
   return object?.metadata.ownerReferences?.some((owner) => owner.uid === uid) ? object : undefined;
 }
 
+/** Returns the object if it belongs to the owner, or if it is an ownerless one of the cluster with this name. */
+export function ownOrOwnerless<T extends KubeObject>(
+  owner: Owner,
+  clusterName: string,
+  object: T | undefined,
+): T | undefined {
+  return ownObject(owner, object) ?? (object && isOwnerless(clusterName, object) ? object : undefined);
+}
+
 /**
  * Checks whether the operator created the object for a cluster with this name, and the object has no controlling owner.
  * That is the case after a deletion with `--cascade=orphan`, and for the Secrets that only the retained claims own.

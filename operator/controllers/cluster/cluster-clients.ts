@@ -6,7 +6,7 @@ import { certificateSecretName, clientServiceName } from "../../types/names.ts";
 import { certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { keyText } from "../../kube/object-key.ts";
-import { isOwnerless } from "../own-object.ts";
+import { ownOrOwnerless } from "../own-object.ts";
 
 /** Returns etcd clients for a cluster's members. Over TLS they present the operator's certificate, if it has one. */
 export function clusterClients(
@@ -34,7 +34,10 @@ export function partnerAccess(
   cluster: EtcdCluster,
   partnerName: string,
 ): { readonly members: MemberClients; readonly requestPeer: PeerRequest } | undefined {
-  const own = operatorIdentity({ informers }, cluster) ?? identityIn(retainedSecret({ informers }, cluster), cluster);
+  const { namespace, name } = cluster.metadata;
+  const secret = informers.secrets.get(keyText({ namespace, name: certificateSecretName(name, "Operator") }));
+  // Retained volumes keep the former cluster's Secret. The site must see its partner before it advises their adoption.
+  const own = identityIn(ownOrOwnerless(cluster, name, secret), cluster);
   const tls = own && { ...own, version: `${own.version}/${partnerName}`, serverName: clientServiceName(partnerName) };
   return tls && { members: members.withTls(tls), requestPeer: withPeerTls(requestPeer, tls) };
 }
@@ -50,15 +53,6 @@ function operatorIdentity(
   cluster: EtcdCluster,
 ): MemberTls | undefined {
   return identityIn(certificateSecret(dependencies, cluster, "Operator"), cluster);
-}
-
-/** Retained volumes keep the former cluster's Secret. The site must see its partner before it advises their adoption. */
-function retainedSecret(
-  { informers }: Pick<ControllerDependencies, "informers">,
-  { metadata: { namespace, name } }: EtcdCluster,
-): StoredSecret | undefined {
-  const secret = informers.secrets.get(keyText({ namespace, name: certificateSecretName(name, "Operator") }));
-  return secret && isOwnerless(name, secret) ? secret : undefined;
 }
 
 function identityIn(secret: StoredSecret | undefined, cluster: EtcdCluster): MemberTls | undefined {

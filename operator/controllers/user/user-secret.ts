@@ -11,7 +11,7 @@ import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import { certificateData, certificateSecret, type StoredSecret } from "../tls/certificate-secret.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { memberData } from "../tls/leaf-data.ts";
-import { isOwnerless, ownObject } from "../own-object.ts";
+import { ownObject, ownOrOwnerless } from "../own-object.ts";
 import { writeCertificate } from "../tls/write-certificate.ts";
 
 type Caches = Pick<ControllerDependencies, "informers" | "clock">;
@@ -28,8 +28,8 @@ export function userSecretState(dependencies: Caches, user: EtcdUser, cluster: E
  */
 export function isSecretIssued(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): boolean {
   const { metadata, spec } = cluster;
-  const secret = dependencies.informers.secrets.get(keyOf(user));
-  if (!secret || !(ownObject(user, secret) ?? isOwnerless(metadata.name, secret))) return false;
+  const secret = ownOrOwnerless(user, metadata.name, dependencies.informers.secrets.get(keyOf(user)));
+  if (!secret) return false;
   const isNewer = (secret.metadata.creationTimestamp ?? "") >= (metadata.creationTimestamp ?? "");
   return isNewer || spec.bootstrap?.adopt !== undefined || isTrustedByMembers(dependencies, cluster, secret);
 }
