@@ -24,7 +24,7 @@ import { writeStatus } from "../write-status.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
 import { observeSchedule, withStartedWork } from "./schedule-observation.ts";
-import { setDeletionPolicy } from "./set-deletion-policy.ts";
+import { deleteWithSnapshot } from "./set-deletion-policy.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 import { createObject } from "../write-object.ts";
 
@@ -115,9 +115,8 @@ export class EtcdBackupScheduleController {
       const backup = byName.get(name);
       if (!backup) continue;
       await failpoint("before-delete-backup");
-      const isSnapshotDue = deletionPolicyOf(backup) === "Expire";
-      const expired = isSnapshotDue ? await setDeletionPolicy(this.#dependencies, backup, "Delete") : backup;
-      await deleteObject(client, backupKind, expired, isSnapshotDue ? "same-object" : "unchanged");
+      if (deletionPolicyOf(backup) === "Expire") await deleteWithSnapshot(this.#dependencies, backup);
+      else await deleteObject(client, backupKind, backup, "unchanged");
       this.#emit(schedule, "BackupDeleted", `deleted ${name} because it exceeds spec.retention`);
     }
   }

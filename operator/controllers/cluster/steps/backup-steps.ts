@@ -1,10 +1,9 @@
-import { deleteObject } from "../../../kube/delete-object.ts";
 import { isFault } from "../../../kube/kube-error.ts";
 import { backupKind } from "../../../kube/kvorum-kinds.ts";
 import { keyText } from "../../../kube/object-key.ts";
 import { finalBackup, type RequestedBackup, survivorBackup } from "../../../resources/backup/requested-backup.ts";
 import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
-import { setDeletionPolicy } from "../../backup/set-deletion-policy.ts";
+import { deleteWithSnapshot } from "../../backup/set-deletion-policy.ts";
 import { createObject } from "../../write-object.ts";
 import { pendingInPlaceRestore } from "../observe/observe-replacement.ts";
 import { recoverySnapshotRequest, restoreSnapshotRequest } from "../observe/observe-snapshots.ts";
@@ -27,9 +26,7 @@ export const BACKUP_STEPS = {
   },
   async DeleteBackup({ name }, { dependencies, cluster }) {
     const backup = dependencies.informers.backups.get(keyText({ namespace: cluster.metadata.namespace, name }));
-    if (!backup) return;
-    if (backup.spec.deletionPolicy !== "Delete") await setDeletionPolicy(dependencies, backup, "Delete");
-    await deleteObject(dependencies.client, backupKind, backup, "same-object");
+    if (backup) await deleteWithSnapshot(dependencies, backup);
   },
 } satisfies Partial<StepExecutors>;
 
