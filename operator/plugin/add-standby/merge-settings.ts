@@ -1,9 +1,7 @@
 import { isSame } from "../../kube/merge-patch.ts";
 import { ETCD_CLUSTER_SPEC, type EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
+import { SHARED_SETTINGS } from "../../types/cluster/shared-settings.ts";
 import type { Schema } from "../../types/schema/schema.ts";
-
-/** A switchover needs these to be equal, so a standby has none of its own. */
-const SHARED_SETTINGS: readonly string[] = ["server.compatibility", "server.autoCompaction", "limits", "audit", "auth"];
 
 /** The inputs of a three-way merge. A setting is named by its path, followed by the key of a list's entry: `env TZ`. */
 export interface Versions {
@@ -21,12 +19,12 @@ export interface MergedSettings {
   readonly own: readonly string[];
 }
 
-/** Gives a standby each wanted setting that its site has not changed since the last run. Those in `fixed` stay. */
+/** Gives a standby the shared settings, and each other one that its site has not changed. Those in `fixed` stay. */
 export function mergeSettings(versions: Versions, fixed: readonly string[]): MergedSettings {
   const [changed, own]: [string[], string[]] = [[], []];
   const choose = (field: string, { last, wanted, current }: Versions): unknown => {
     if (fixed.includes(field) || isSame(wanted, current)) return current;
-    const isOwn = !SHARED_SETTINGS.includes(field) && !isSame(last, current);
+    const isOwn = !SHARED_SETTINGS.some((shared) => shared === field) && !isSame(last, current);
     (isOwn ? own : changed).push(field);
     return isOwn ? current : wanted;
   };

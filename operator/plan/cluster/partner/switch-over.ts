@@ -1,4 +1,5 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
+import { SHARED_SETTINGS, type SharedSetting } from "../../../types/cluster/shared-settings.ts";
 import type { Decision } from "../decision.ts";
 import { act, RETRY_MS, wait } from "../make-decision.ts";
 import { damagedVoters } from "../known-damage.ts";
@@ -7,10 +8,14 @@ import type { Observation } from "../observation.ts";
 import { isLevel, partnerRunning, fitProblem, switchoverCount } from "./site-members.ts";
 import { runningProcesses } from "../running-processes.ts";
 
-/** The settings that would change for the clients if they differed between the sites. */
-const SHARED_SETTINGS: Readonly<Record<string, (member: RunningMember) => unknown>> = {
-  "spec.server.autoCompaction": ({ site }) => site?.autoCompaction,
-  "spec.limits and spec.audit": ({ policy }) => policy?.checksum,
+/** For each shared setting, describes how the sites differ in it. */
+const SETTING_PROBLEMS: Readonly<Record<SharedSetting, (observation: Observation) => string | undefined>> = {
+  "server.autoCompaction": (observation) =>
+    difference(observation, "spec.server.autoCompaction", ({ site }) => site?.autoCompaction),
+  limits: policyProblem,
+  audit: policyProblem,
+  "server.compatibility": fitProblem,
+  auth: authProblem,
 };
 
 /** Plans the requested switchover of a standby that otherwise matches its spec. The members check that they are level. */
@@ -34,10 +39,8 @@ export function switchoverObstacle(observation: Observation): string | undefined
     return "the key index does not fit in this site's memory: raise spec.resources.limits.memory";
   if (own.some(({ dbSize, dbSizeQuota = Infinity }) => dbSize >= dbSizeQuota))
     return "a member of this site has reached its quota: defragment it, or raise the quota";
-  const all = [...own, ...partnerRunning(observation)];
-  const [differing] = Object.entries(SHARED_SETTINGS).find(([, read]) => new Set(all.map(read)).size > 1) ?? [];
-  if (differing !== undefined) return `the members run with different settings: give both sites the same ${differing}`;
-  return fitProblem(observation) ?? hashProblem(observation) ?? authProblem(observation);
+  const [problem] = SHARED_SETTINGS.flatMap((setting) => SETTING_PROBLEMS[setting](observation) ?? []);
+  return problem ?? hashProblem(observation);
 }
 
 /** Finds a pod of the other site whose member does not serve a linearizable read. */
@@ -46,6 +49,19 @@ export function failingPartnerPod({
 }: Observation): { readonly name: string; readonly cause: string } | undefined {
   const pod = partner?.pods.find(({ running }) => !running || !isLevel(running));
   return pod && { name: pod.name, cause: pod.running?.errors[0] ?? pod.problem };
+}
+
+function policyProblem(observation: Observation): string | undefined {
+  return difference(observation, "spec.limits and spec.audit", ({ policy }) => policy?.checksum);
+}
+
+function difference(
+  observation: Observation,
+  fields: string,
+  read: (member: RunningMember) => unknown,
+): string | undefined {
+  const values = new Set([...runningProcesses(observation.pods), ...partnerRunning(observation)].map(read));
+  return values.size > 1 ? `the members run with different settings: give both sites the same ${fields}` : undefined;
 }
 
 /** The members compare these hashes themselves, but only when they get the request. */
