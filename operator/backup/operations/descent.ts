@@ -1,8 +1,8 @@
 import { EXTERNAL_FOLDER, FROM_ARCHIVE_FOLDER } from "../../types/backup/backup-layout.ts";
 import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
+import { predecessors } from "../../types/backup/predecessors.ts";
 import { parseRecoveryBackupName } from "../../types/backup/replaced-data.ts";
 import { finalBackupName } from "../../types/names.ts";
-import { REVISION_BUMP } from "../../types/restore/restored-marker.ts";
 import { JobError } from "../job/job-error.ts";
 import { usableManifest, type ListedBackup } from "./list-backups.ts";
 
@@ -50,31 +50,6 @@ export function soleDescendant(clusters: readonly StoredCluster[], uidField: str
   const candidates = withBackups.filter((cluster) => !superseded.has(cluster));
   if (candidates.length === 1 || withBackups.length === 0) return candidates[0];
   throw severalClustersError(candidates.length === 0 ? withBackups : candidates, uidField);
-}
-
-/** Returns the clusters that one descends from, directly or through others. */
-export function predecessors(cluster: StoredCluster, all: readonly StoredCluster[]): ReadonlySet<StoredCluster> {
-  const found = new Set([cluster]);
-  for (const heir of found) for (const other of all) if (!found.has(other) && continues(heir, other)) found.add(other);
-  found.delete(cluster);
-  return found;
-}
-
-/**
- * Checks whether `heir` has continued the data of `other`. A cluster that is still backed up after that has a history of
- * its own, as the original of a copy does.
- */
-function continues(heir: StoredCluster, other: StoredCluster): boolean {
-  const [first] = heir.manifests;
-  if (!first) return false;
-  const ids = new Set([other.uid, ...other.manifests.map(({ clusterID }) => clusterID)]);
-  const lastMs = other.latest ? Date.parse(other.latest.startedAt) : -Infinity;
-  const recorded = heir.manifests.flatMap(({ ancestors = [] }) => ancestors).filter(({ id }) => ids.has(id));
-  if (recorded.length > 0) return recorded.some(({ until }) => lastMs <= Date.parse(until));
-  if (lastMs >= Date.parse(first.startedAt)) return false;
-  // An adoption and a takeover keep the cluster ID. Where no origin is recorded, a jump shows a restore or a failover.
-  const hasJumped = first.revision > (other.latest?.revision ?? Infinity) + REVISION_BUMP / 2;
-  return ids.has(first.clusterID) || (first.ancestors === undefined && hasJumped);
 }
 
 /** Checks whether an EtcdCluster has backups, none of which can be read. They may be in an archive tier. */

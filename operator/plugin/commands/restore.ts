@@ -3,6 +3,7 @@ import { isFault } from "../../kube/kube-error.ts";
 import { backupKind, clusterKind, restoreKind } from "../../kube/kvorum-kinds.ts";
 import { parseSnapshotKey } from "../../types/backup/backup-layout.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
+import { predecessors } from "../../types/backup/predecessors.ts";
 import { ancestorsOf } from "../../types/cluster/ancestors.ts";
 import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
@@ -240,15 +241,18 @@ async function requireOneStore(session: Session, newestFirst: readonly EtcdBacku
   if (!newest) return;
   const { clusterRef, storeRef } = newest.spec;
   const cluster = await session.client.find(clusterKind, session.key(clusterRef.name));
-  const ancestors = cluster && cluster.metadata.uid === newest.status?.clusterUID ? ancestorsOf(cluster) : undefined;
-  const related = new Set([
-    ...newestFirst.filter(({ spec }) => spec.storeRef.name === storeRef.name).flatMap(idsOf),
-    ...(ancestors ?? []).map(({ id }) => id),
-  ]);
-  const relatedUids = new Set(
-    newestFirst.filter((backup) => idsOf(backup).some((id) => related.has(id))).map(({ status }) => status?.clusterUID),
-  );
-  const other = newestFirst.find(({ status }) => !relatedUids.has(status?.clusterUID));
+  const byUid = Map.groupBy(newestFirst, ({ status }) => status?.clusterUID ?? "");
+  const clusters = [...byUid].map(([uid, backups]) => {
+    // The manifests may record an origin that only the store shows, so a jump of the revision proves nothing here.
+    const ancestors = (cluster?.metadata.uid === uid ? ancestorsOf(cluster) : undefined) ?? [];
+    const manifests = backups.toReversed().map(({ status: { clusterID = "", startedAt = "", revision = 0 } = {} }) => {
+      return { clusterID, startedAt, revision, ancestors };
+    });
+    return { uid, backups, manifests, latest: manifests.at(-1) };
+  });
+  const searched = clusters.filter(({ backups }) => backups.some(({ spec }) => spec.storeRef.name === storeRef.name));
+  const related = new Set(searched.flatMap((heir) => [heir, ...predecessors(heir, clusters)]));
+  const other = clusters.find((candidate) => !related.has(candidate))?.backups[0];
   if (!other) return;
   const choices = [other, newest].map(
     ({ metadata, status }) =>
@@ -257,10 +261,6 @@ async function requireOneStore(session: Session, newestFirst: readonly EtcdBacku
   throw new PluginError(
     `several clusters of this name have backups in different stores: pass ${choices.join(", or ")}`,
   );
-}
-
-function idsOf({ status }: EtcdBackup): readonly string[] {
-  return [status?.clusterUID ?? "", status?.clusterID ?? ""];
 }
 
 /**

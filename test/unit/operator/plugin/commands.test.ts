@@ -347,6 +347,19 @@ describe("restore", () => {
     expect((await restoreSpec("x")).source.latest).toMatchObject({ storeRef: { name: "t" }, namespace: "former" });
   });
 
+  test("passes over an ancestor in another store, unless it was still backed up after the copy", async () => {
+    const { uid } = objects.get("clusters", "x").metadata;
+    createVerifiedBackup("original", "2026-01-02T00:00:00Z");
+    objects.setStatus("backups", "original", { clusterUID: "old", clusterID: "a", startedAt: "2026-01-02T00:00:00Z" });
+    createVerifiedBackup("copy", "2026-02-01T00:00:00Z", { storeRef: { name: "t" } });
+    objects.setStatus("backups", "copy", { clusterUID: uid, clusterID: "b", startedAt: "2026-02-01T00:00:00Z" });
+    const copiedAt = (until) => objects.setStatus("clusters", "x", { lineage: { ancestors: [{ id: "a", until }] } });
+    copiedAt("2026-01-03T00:00:00Z");
+    expect((await restoreSpec("x")).source.latest).toMatchObject({ storeRef: { name: "t" } });
+    copiedAt("2026-01-01T00:00:00Z");
+    expect((await run("restore x")).stderr).toMatch(/pass --backup original .* --backup copy/);
+  });
+
   test("declines the jump of the revision only if asked, and never in place", async () => {
     const specs = [await restoreSpec("x"), await restoreSpec("x --no-bump-revision")];
     expect(specs.map(({ bumpRevision }) => bumpRevision)).toEqual([undefined, false]);
