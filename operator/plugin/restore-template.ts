@@ -4,7 +4,7 @@ import type { EtcdClusterSpec } from "../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { quantityValue } from "../types/schema/quantity.ts";
 import { databaseBytes } from "../types/backup/snapshot-sizes.ts";
-import { effectiveSettings } from "../types/cluster/effective-settings.ts";
+import { withEffectiveSettings } from "../types/cluster/effective-settings.ts";
 
 const GIBIBYTE = 2 ** 30;
 /**
@@ -31,8 +31,9 @@ export function restoreTemplate(
 ): object {
   if (!original) return storageFor(size ?? volumeSizeFor(backup));
   const { spec, status } = original;
-  const { version, image, server, maintenance, resources, scheduling, podMetadata, disruption, access, auth } = spec;
-  const { compatibility, autoCompaction, tlsMode: mode } = effectiveSettings(original).settings;
+  const { version, image, maintenance, resources, scheduling, podMetadata, disruption, access, auth } = spec;
+  // The clients must find the same API, history and TLS mode. The other defaults are those of a new cluster.
+  const { server, tls } = withEffectiveSettings(original);
   const volumeSize = size ?? desiredVolumeSize(original);
   const hasUsedAutoGrow = status?.autoGrowSize !== undefined && server.quotaBackendBytes === undefined;
   return {
@@ -41,7 +42,7 @@ export function restoreTemplate(
     image,
     // Without autoGrow, the default quota would be capped at 8Gi.
     storage: { ...(hasUsedAutoGrow && { autoGrow: { limit: volumeSize } }), ...spec.storage, size: volumeSize },
-    server: { ...server, compatibility, autoCompaction },
+    server,
     maintenance,
     autoReplace: spec.autoReplace,
     resources,
@@ -53,7 +54,7 @@ export function restoreTemplate(
     env: spec.env,
     disruption,
     access,
-    tls: { mode },
+    tls: { mode: tls?.mode },
     auth,
     limits: spec.limits,
     audit: spec.audit,

@@ -327,6 +327,13 @@ describe("restore", () => {
     expect((await restoreSpec("x")).template).toMatchObject(policy);
   });
 
+  test("keeps the history of an original that does not compact, and pins none of its other old defaults", async () => {
+    const { server, maintenance, access, disruption } = (await restoreSpec("x")).template;
+    expect(server.autoCompaction).toEqual({ mode: "Periodic", retention: "0s" });
+    expect([maintenance?.defragment, disruption.protectSurvivors]).toEqual([undefined, undefined]);
+    expect(access?.networkPolicy).not.toBe("None");
+  });
+
   test("searches the store of the newest backup that had a quorum, and uses the original cluster's settings except its Service type", async () => {
     createVerifiedBackup("newer", "2026-02-01T00:00:00Z", { storeRef: { name: "t" } });
     createVerifiedBackup("older", "2026-01-01T00:00:00Z");
