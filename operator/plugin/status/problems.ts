@@ -44,7 +44,7 @@ const MESSAGE_PREFIXES: Readonly<Partial<Record<ClusterConditionType, string>>> 
   SwitchoverPossible: "a switchover would be refused: ",
 };
 /**
- * The condition reasons that are not reported, because they are normal or because `backupProblems` already covers them.
+ * The condition reasons that are not reported, because they are normal or because `status.risks` covers them.
  * `AsWanted` means that the cluster matches its spec, and `NotFounded` means that it is not bootstrapped yet.
  */
 const IGNORED_REASONS = new Set([
@@ -149,13 +149,6 @@ function certificateProblems({ spec, status }: EtcdCluster, nowMs: number): read
 
 function backupProblems({ metadata }: EtcdCluster, schedules: readonly EtcdBackupSchedule[]): readonly Problem[] {
   const active = schedules.filter(({ spec }) => !spec.suspend);
-  if (active.length === 0) {
-    const remedy =
-      schedules.length > 0
-        ? "Set spec.suspend of the EtcdBackupSchedule to false."
-        : "Create an EtcdBackupSchedule, as in docs/operator/backup.md.";
-    return [{ reason: "NoBackupSchedule", message: `no schedule backs up ${metadata.name}`, remedy }];
-  }
   return active.flatMap((schedule) => {
     const remedy = `See "kubectl describe etcdbackupschedule ${schedule.metadata.name} -n ${metadata.namespace}".`;
     return (schedule.status?.conditions ?? [])

@@ -18,9 +18,7 @@ export function statusText(summary: ClusterSummary, nowMs: number, colorize: Col
     return `${colorize("yellow", reason)}: ${message}\n${remedy === undefined ? "" : `  ${remedy}\n`}`;
   });
   const warnings = summary.warnings.map((warning) => `Some figures may be a minute old: ${warning}\n`);
-  const risks = summary.risks
-    .filter((risk) => !summary.problems.some(({ reason }) => reason === risk.reason))
-    .map(({ reason, message }) => `${reason}: ${message}\n`);
+  const risks = summary.risks.map(({ reason, message }) => `${reason}: ${message}\n`);
   const isUnconfirmed = summary.members.some(({ current }) => current === undefined);
   return [
     formatTable(overview(summary, nowMs, colorize)),

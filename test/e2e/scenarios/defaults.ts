@@ -19,7 +19,8 @@ export const scenario = {
     test.check(status.qosClass === "Burstable", `the members request ${JSON.stringify(resources.requests)}`);
     const { stdout } = await runPlugin(test, ["status", "example"]);
     test.check(
-      /Before production\nNoAuthentication: /.test(stdout) && stdout.split("NoBackupSchedule").length === 2,
+      /Before production\nNoBackupSchedule: .*\nNoAuthentication: /.test(stdout) &&
+        stdout.split("NoBackupSchedule").length === 2,
       "the plugin lists the risks, each once",
     );
     await runApiServer(test);

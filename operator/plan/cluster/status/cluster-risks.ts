@@ -27,7 +27,8 @@ const MIN_CORES_FOR_IO_THREADS = 4;
 /** Each rule returns the risk and its remedy, if it applies. A choice that the spec states is no risk. */
 const RULES: Readonly<Record<string, (setup: Setup) => string | false>> = {
   NoBackupSchedule: ({ schedules }) =>
-    schedules.length === 0 && "no schedule takes backups: create an EtcdBackupSchedule",
+    schedules.length === 0 &&
+    "no schedule takes backups: create an EtcdBackupSchedule and its store, or set its spec.suspend to false",
   BackupsOnVolume: ({ schedules }) =>
     schedules.length > 0 &&
     schedules.every(({ store }) => store.persistentVolumeClaim) &&

@@ -215,11 +215,11 @@ test("status says which steps of the setup are missing", async () => {
   west.objects.create("users", etcdUser({ clusterRef: { name: "west" } }, "app"));
   reportUser("False", "DiffersFromPrimary");
   const missing = ["NoPartnerHosts", "NoPartnerPeers", "LinkMissing", "DiffersFromPrimary"];
-  expect(await reasons()).toEqual(["NoBackupSchedule", ...missing]);
+  expect(await reasons()).toEqual(missing);
   for (const ordinal of [0, 1, 2]) assign(`west-${ordinal}-link`, { ip: "10.0.0.1" });
   reportUser("True", "UserReady");
   west.report({ partner: { lastSyncTime: "2026-01-01T00:00:00Z" } });
-  expect(await reasons()).toEqual(["NoBackupSchedule"]);
+  expect(await reasons()).toEqual([]);
 });
 
 test.each([
@@ -228,7 +228,7 @@ test.each([
 ])("status of a primary whose switchover is not possible because of %s reports %j", async (reason, problems) => {
   const partner = { ...west.partner, role: "Primary", lastSyncTime: "2026-01-01T00:00:00Z" };
   west.create("Primary", { partner, conditions: [...SERVING, condition("SwitchoverPossible", "False", reason)] });
-  expect(await reasons()).toEqual([...problems, "NoBackupSchedule"]);
+  expect(await reasons()).toEqual(problems);
 });
 
 test("switchover ends only once the former primary has noticed it", async () => {
