@@ -1,27 +1,32 @@
 import { sendOperatorReport } from "../../etcd/identity.ts";
+import { isSame } from "../../kube/merge-patch.ts";
 import type { Decision } from "../../plan/cluster/decision.ts";
-import { operatorReport } from "../../plan/cluster/partner/operator-report.ts";
+import { operatorReport, REPORT_RENEWAL_MS } from "../../plan/cluster/partner/operator-report.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { OperatorReport, ReceivedReport } from "../../types/cluster/operator-report.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { clusterPeers } from "./cluster-clients.ts";
 import type { Observed } from "./observe/observe-cluster.ts";
 import { peerEndpoint } from "./observe/probe-members.ts";
 
 /**
- * Leaves the report for the partner's operator with each pod that has just responded. A failed delivery needs no
- * handling: every reconcile repeats it, and the partner reports a missing or an old one.
+ * Leaves the report for the partner's operator with each pod that has just responded without a recent copy of it. A
+ * failed delivery needs no handling: the next reconcile repeats it, and the partner reports a missing or an old one.
  */
 export async function publishReport(
   dependencies: Pick<ControllerDependencies, "requestPeer" | "informers">,
   cluster: EtcdCluster,
-  { observation, objects }: Observed,
+  { observation, probes }: Observed,
   decision: Decision,
 ): Promise<void> {
   const report = operatorReport(observation, decision);
   if (!report) return;
-  const responding = observation.pods.filter(({ process }) => process.kind !== "Unreachable");
-  const urls = objects.pods
-    .filter(({ pod }) => responding.some(({ uid }) => uid === pod.metadata.uid))
+  const urls = probes
+    .filter(({ process, report: kept }) => process.kind !== "Unreachable" && !isRecentCopy(kept, report))
     .flatMap(({ pod }) => peerEndpoint(pod) ?? []);
   await Promise.all(urls.map((url) => sendOperatorReport(url, report, clusterPeers(dependencies, cluster))));
+}
+
+function isRecentCopy(kept: ReceivedReport | undefined, report: OperatorReport): boolean {
+  return kept !== undefined && kept.ageMs < REPORT_RENEWAL_MS && isSame(kept, { ...report, ageMs: kept.ageMs });
 }

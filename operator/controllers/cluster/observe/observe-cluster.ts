@@ -1,13 +1,6 @@
 import type { MemberClient } from "../../../etcd/endpoint-clients.ts";
 import type { NodeReader } from "../../../kube/node-reader.ts";
-import type {
-  Cluster,
-  ClusterObject,
-  RecordedState,
-  Observation,
-  Pod,
-  Process,
-} from "../../../plan/cluster/observation.ts";
+import type { Cluster, ClusterObject, RecordedState, Observation, Pod } from "../../../plan/cluster/observation.ts";
 import type { Operation } from "../../../plan/cluster/operation.ts";
 import { readyPodsToKeep, readyPodsToKeepForDamage } from "../../../plan/cluster/disruption.ts";
 import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
@@ -34,7 +27,7 @@ import { observeOwnedObject } from "../owned-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { observePinnedImage } from "../../image-format.ts";
 import { orphanedObjects } from "./orphaned-objects.ts";
-import { probePod, readMembers, type ProbeDependencies } from "./probe-members.ts";
+import { probePod, readMembers, type ProbeDependencies, type ProbeResult } from "./probe-members.ts";
 import { observeAuth, withAuth, type AuthState } from "./observe-auth.ts";
 import { observeClusterDeletion } from "./observe-deletion.ts";
 import { observeSeedRestore } from "./observe-seed-restore.ts";
@@ -67,6 +60,7 @@ import { primaryDefaults } from "../../../plan/cluster/partner/primary-defaults.
 export interface Observed {
   readonly observation: Observation;
   readonly objects: ObjectsWithSecrets;
+  readonly probes: readonly PodProbe[];
   /** The desired state of the cluster's objects. */
   readonly desiredResources: readonly DesiredObject[];
   /**
@@ -159,7 +153,7 @@ export async function observeCluster(
   const preferredClient = () => (takeover ? sourceClient(takeover, pods) : observedPartner?.primaryClient);
   const effective =
     isAwaitingPartner(cluster) && observeSettings(dependencies, cluster, objects, primaryDefaults(checked));
-  return { observation: checked, objects: { ...objects, ...effective }, desiredResources, preferredClient };
+  return { observation: checked, objects: { ...objects, ...effective }, probes, desiredResources, preferredClient };
 }
 
 function probePods(
@@ -170,7 +164,7 @@ function probePods(
 ): Promise<PodProbe[]> {
   const probeDependencies = { ...dependencies, requestPeer: clusterPeers(dependencies, cluster), ...access };
   return Promise.all(
-    pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, process: await probePod(probeDependencies, pod) })),
+    pods.map(async ({ ordinal, pod }) => ({ ordinal, pod, ...(await probePod(probeDependencies, pod)) })),
   );
 }
 
@@ -197,10 +191,9 @@ function clusterSettings(cluster: EtcdCluster, objects: ObjectsWithSecrets): Omi
 }
 
 /** A pod and the result of probing its process. */
-interface PodProbe {
+interface PodProbe extends ProbeResult {
   readonly ordinal: number;
   readonly pod: StoredPod;
-  readonly process: Process;
 }
 
 function observedPods(

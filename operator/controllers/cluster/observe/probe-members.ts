@@ -5,6 +5,7 @@ import { listMembers, type EtcdMember } from "../../../etcd/member-operations.ts
 import type { Member, Process, Waiting } from "../../../plan/cluster/observation.ts";
 import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
 import type { FaultReport } from "../../../types/cluster/fault-report.ts";
+import type { ReceivedReport } from "../../../types/cluster/operator-report.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { hostUrl, ordinalOfPeerUrl, PORTS, type ClusterAddress } from "../../../types/names.ts";
 import type { StoredPod } from "../cluster-objects.ts";
@@ -36,21 +37,28 @@ export interface ProbeDependencies extends Pick<ControllerDependencies, "request
   readonly prober: IdentityProber;
 }
 
+/** A pod's process, and the report that the pod keeps for the partner's operator. */
+export interface ProbeResult {
+  readonly process: Process;
+  readonly report?: ReceivedReport | undefined;
+}
+
 /**
  * Probes the process in a pod: fetches its identity from the peer port and, if it is running, checks its health. A
  * response from another pod that has taken over the address counts as Unreachable.
  */
-export async function probePod(dependencies: ProbeDependencies, pod: StoredPod): Promise<Process> {
+export async function probePod(dependencies: ProbeDependencies, pod: StoredPod): Promise<ProbeResult> {
   const { requestPeer, prober } = dependencies;
   const peer = peerEndpoint(pod);
   const client = clientEndpoint(pod);
-  if (peer === undefined || client === undefined) return { kind: "Unreachable" };
+  if (peer === undefined || client === undefined) return { process: { kind: "Unreachable" } };
   const { uid } = pod.metadata;
   const result = await prober.probe({ uid, node: pod.spec?.nodeName }, () => fetchIdentity(peer, requestPeer));
-  if (result.kind !== "Identity") return result;
+  if (result.kind !== "Identity") return { process: result };
   if (result.identity.podUid !== uid)
-    return { kind: "Unreachable", message: "a different pod responds at its address" };
-  return probeProcess(dependencies, result.identity, { peer, client });
+    return { process: { kind: "Unreachable", message: "a different pod responds at its address" } };
+  const process = await probeProcess(dependencies, result.identity, { peer, client });
+  return { process, report: result.identity.operatorReport };
 }
 
 /** Completes the probe of a process that has reported its identity at these URLs. */

@@ -6,7 +6,9 @@ import { failoverFinding } from "./failover-possible.ts";
 import { isPaired, type Partner } from "./observed-partner.ts";
 import { switchoverFinding } from "./switchover-possible.ts";
 
-/** A running operator renews its report every ten seconds. This limit outlasts its restart and a change of its leader. */
+/** The age at which a running operator renews an unchanged report. */
+export const REPORT_RENEWAL_MS = 25_000;
+/** This limit outlasts a renewal, the operator's restart and a change of its leader. */
 const REPORT_LIFETIME_MS = 120_000;
 
 /** Computes what this site's operator tells the partner's. Returns undefined without a partner. */

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { REPORT_RENEWAL_MS } from "../../../../operator/plan/cluster/partner/operator-report.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdUser } from "../../../support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
@@ -60,6 +61,19 @@ test("both sites report at once that the primary has deleted a user that the sta
   simulation.members.allRafts[0].users.deleteUser("shop");
   await inBothSites("SwitchoverPossible", "False", "EtcdUser shop is not ready");
   expect(simulation.clock.nowMs - startMs).toBeLessThan(60_000);
+});
+
+test("an unchanged report is sent only to keep it from expiring", async () => {
+  await createSites();
+  await simulation.settle();
+  const startMs = simulation.clock.nowMs;
+  simulation.members.calls.length = 0;
+  while (simulation.clock.nowMs - startMs < 300_000) {
+    await simulation.runRound();
+    for (const name of SITES) expect(condition(name, "SwitchoverPossible").status).toBe("True");
+  }
+  const sent = simulation.members.calls.filter((call) => call === "report").length;
+  expect(sent).toBeLessThanOrEqual(SITES.length * Math.ceil(300_000 / REPORT_RENEWAL_MS));
 });
 
 test("both sites report that a paused standby cannot fail over", async () => {

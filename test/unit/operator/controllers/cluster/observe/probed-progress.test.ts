@@ -27,7 +27,7 @@ test.each([
     members: { clientFor: () => client },
   };
   const pod = { metadata: { uid: "p" }, spec: { containers: [] }, status: { podIP: "127.0.0.1" } };
-  const process = await probePod(
+  const { process } = await probePod(
     { ...ports, clock: systemClock, prober: new IdentityProber(systemClock) } as never,
     pod as never,
   );
