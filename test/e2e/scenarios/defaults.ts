@@ -1,11 +1,10 @@
-import { mkdtempDisposableSync, writeFileSync } from "node:fs";
+import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startApiServer } from "../../suites/control-plane/start-control-plane.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { createReadmeCluster } from "../harness/readme-cluster.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
-import { serviceAddress, startRelay } from "../harness/standby/site-link.ts";
+import { startApiServerOn } from "../harness/start-api-server-on.ts";
 
 const PATH = "/api/v1/namespaces/default/configmaps";
 
@@ -39,21 +38,11 @@ export const scenario = {
   },
 };
 
-/** The endpoint is a relay on loopback, because the members' certificates have no other IP address. */
 async function runApiServer(test) {
   await using cleanUp = new AsyncDisposableStack();
   const { path: folder } = cleanUp.use(mkdtempDisposableSync(join(tmpdir(), "kvorum-plane-")));
   const tls = await test.certificate("example-connection", "");
-  const [caFile, certFile, keyFile] = ["ca", "cert", "key"].map((part) => {
-    writeFileSync(join(folder, part), tls[part]);
-    return join(folder, part);
-  });
-  const target = { host: await serviceAddress(test, "example-client"), port: 2379 };
-  const port = await startRelay(cleanUp, { host: "127.0.0.1", port: 0 }, target, 0);
-  const store = { storeUrls: [`https://127.0.0.1:${port}`], storeTls: { caFile, certFile, keyFile } };
-  const { api, apiServer } = await startApiServer({ folder, ...store, compactionMs: 300_000 });
-  cleanUp.defer(() => apiServer.stop());
-  cleanUp.defer(() => api.close());
+  const { api } = await startApiServerOn([{ site: test, name: "example-client" }], tls, folder, cleanUp);
   for (let number = 0; number < 50; number++)
     await api.call("POST", PATH, { body: { metadata: { name: `m${number}` } } });
   const { items } = await waitUntil("the API server lists", () => api.list(PATH));

@@ -1,13 +1,13 @@
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import { ControlPlaneProgram } from "../../../suites/control-plane/control-plane-program.ts";
 import { ElectedController } from "../../../suites/control-plane/elected-controller.ts";
 import { logCounts } from "../../../suites/control-plane/log-counts.ts";
 import { ResourceWatcher } from "../../../suites/control-plane/resource-watcher.ts";
-import { startApiServer } from "../../../suites/control-plane/start-control-plane.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
-import { ONE_WAY_MS, serviceAddress, startRelay } from "./site-link.ts";
+import { startApiServerOn } from "../start-api-server-on.ts";
+import { ONE_WAY_MS } from "./site-link.ts";
 import { writeDuring } from "./write-during.ts";
 
 const PATH = "/api/v1/namespaces/default/configmaps";
@@ -15,13 +15,16 @@ const MAX_PAUSE_MS = 2000;
 
 /** Switches over and back under a kube-apiserver in `east`, whose endpoints are these Services of each site. */
 export async function switchUnderApiServer(two, label, serviceSuffixes) {
-  const { test } = two;
+  const { test, sites } = two;
   await using cleanUp = new AsyncDisposableStack();
   const folder = mkdtempSync(join(two.folder, "plane-"));
-  const store = await storeAccess(two, cleanUp, folder, serviceSuffixes);
-  const { api, apiServer, kubeconfig } = await startApiServer({ folder, ...store, compactionMs: 300_000 });
-  cleanUp.defer(() => apiServer.stop());
-  cleanUp.defer(() => api.close());
+  await sites.east.applyKvorum("EtcdUser", "apiserver", { clusterRef: { name: "east" }, roles: ["root"] });
+  await sites.east.kubectl("wait", "etcduser/apiserver", "--for=condition=Ready");
+  const tls = await sites.east.certificate("apiserver", "");
+  const services = Object.entries(sites).flatMap(([name, site]) =>
+    serviceSuffixes.map((suffix) => ({ site, name: `${name}-${suffix}`, delayMs: name === "west" ? ONE_WAY_MS : 0 })),
+  );
+  const { api, apiServer, kubeconfig } = await startApiServerOn(services, tls, folder, cleanUp);
   const flags = [`--kubeconfig=${kubeconfig("system:kube-scheduler")}`, "--secure-port=0"];
   const scheduler = new ControlPlaneProgram(folder, "kube-scheduler", flags);
   cleanUp.defer(() => scheduler.stop());
@@ -51,23 +54,4 @@ export async function switchUnderApiServer(two, label, serviceSuffixes) {
   const refills = logCounts(apiServer.log.slice(logStart))["watch cache refilled"];
   test.check(watcher.relists + refills === 0, `${watcher.relists} watchers and ${refills} watch caches listed again`);
   test.check(await controller.hasKeptLeadership(), "the scheduler has kept its leadership");
-}
-
-/** The endpoints are relays on loopback, because the members' certificates have no other IP address. */
-async function storeAccess({ sites }, cleanUp, folder, serviceSuffixes) {
-  await sites.east.applyKvorum("EtcdUser", "apiserver", { clusterRef: { name: "east" }, roles: ["root"] });
-  await sites.east.kubectl("wait", "etcduser/apiserver", "--for=condition=Ready");
-  const tls = await sites.east.certificate("apiserver", "");
-  const [caFile, certFile, keyFile] = ["ca", "cert", "key"].map((part) => {
-    writeFileSync(join(folder, part), tls[part]);
-    return join(folder, part);
-  });
-  const storeUrls = [];
-  for (const [name, site] of Object.entries(sites))
-    for (const suffix of serviceSuffixes) {
-      const target = { host: await serviceAddress(site, `${name}-${suffix}`), port: 2379 };
-      const port = await startRelay(cleanUp, { host: "127.0.0.1", port: 0 }, target, name === "west" ? ONE_WAY_MS : 0);
-      storeUrls.push(`https://127.0.0.1:${port}`);
-    }
-  return { storeUrls, storeTls: { caFile, certFile, keyFile } };
 }
