@@ -7,6 +7,8 @@ test("an installed package runs the demo on this machine, and tears it down", { 
   const { folder } = await installInNewProject(await packKvorum());
   try {
     const { stdout } = await runInShell("npx kvorum demo --on machine", folder);
+    // docs/demo.txt is an excerpt of this output.
+    console.log(stdout);
     // The number of progress lines depends on the machine. test/integration/cli/demo.test.ts tests --verbose.
     const story = stdout.split("\n").filter((line) => !line.startsWith("… "));
     expect(story.length, stdout).toBeLessThanOrEqual(MAX_STORY_LINES);
