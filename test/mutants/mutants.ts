@@ -1,5 +1,6 @@
 import { ACCESS_MUTANTS } from "./lists/access.ts";
 import { COMMIT_MUTANTS } from "./lists/commits.ts";
+import { DEFAULT_MUTANTS } from "./lists/defaults.ts";
 import { DISASTER_MUTANTS } from "./lists/disasters.ts";
 import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
 import { ETCD_PEER_MUTANTS } from "./lists/etcd-peers.ts";
@@ -28,4 +29,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SEEDING_MUTANTS,
   ...ACCESS_MUTANTS,
   ...GUARD_MUTANTS,
+  ...DEFAULT_MUTANTS,
 ];

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { deletionStep, type DeletionObservation } from "../../../../../operator/plan/backup/backup-deletion.ts";
-import { FINALIZERS } from "../../../../../operator/types/names.ts";
+import { EXACT_POLICY } from "../../../../../operator/types/backup/deletion-policy.ts";
+import { FINALIZERS, LABELS } from "../../../../../operator/types/names.ts";
 import { etcdBackup } from "../../../../support/operator/operator-objects.ts";
 
 const DELETED_MS = Date.parse("2026-01-02T03:04:05Z");
@@ -81,3 +82,17 @@ test.each([
 ])("a snapshot is deleted only after its upload has stopped: the Job is %s, writing: %s", (kind, isUploading, step) => {
   expect(deletionStep(deletedBackup(true, 0, { upload: { kind }, isUploading })).kind).toBe(step);
 });
+
+test.each([
+  ["Expire", "Release", EXACT_POLICY],
+  ["Delete", "Release", {}],
+  ["Delete", "CreateJob", EXACT_POLICY],
+])(
+  "a scheduled backup with the policy %s is deleted by %s if it has the annotations %j",
+  (deletionPolicy, kind, annotations) => {
+    const { backup, ...observation } = deletedBackup(true, 0);
+    const metadata = { ...backup.metadata, labels: { [LABELS.schedule]: "nightly" }, annotations };
+    const scheduled = { ...backup, metadata, spec: { ...backup.spec, deletionPolicy } };
+    expect(deletionStep({ ...observation, backup: scheduled }).kind).toBe(kind);
+  },
+);

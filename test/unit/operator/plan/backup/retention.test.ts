@@ -181,3 +181,8 @@ test.each([{ keepLast: 1 }, { maxAgeMs: 2 * HOUR_MS }, { maxAgeMs: 170 * HOUR_MS
     }
   },
 );
+
+test("the retention keeps every successful backup of a lost cluster", () => {
+  const backups = parseBackups("v50 c60 v70 f80").map((backup) => ({ ...backup, isOfLostCluster: true }));
+  expect(expiredBackups(backups, { keepLast: 1, maxAgeMs: HOUR_MS }, NOW_MS).map(({ name }) => name)).toEqual(["f80"]);
+});
