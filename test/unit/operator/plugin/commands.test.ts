@@ -349,7 +349,7 @@ describe("restore", () => {
     objects.setStatus("backups", "x-final-abcd1234", { clusterUID: "abcd1234-0000", clusterID: "a" });
     createVerifiedBackup("empty", "2026-02-01T00:00:00Z", { storeRef: { name: "t" } });
     objects.setStatus("backups", "empty", { clusterUID: "later", clusterID: "b" });
-    expect((await run("restore x")).stderr).toMatch(/pass --backup x-final-abcd1234 .* --backup empty/);
+    expect((await run("restore x --dry-run")).stderr).toMatch(/pass --backup x-final-abcd1234 .* --backup empty/);
     objects.setStatus("backups", "empty", { clusterID: "a", key: "former/x/later/empty/snapshot.db" });
     expect((await restoreSpec("x")).source.latest).toMatchObject({ storeRef: { name: "t" }, namespace: "former" });
   });
@@ -364,7 +364,7 @@ describe("restore", () => {
     copiedAt("2026-01-03T00:00:00Z");
     expect((await restoreSpec("x")).source.latest).toMatchObject({ storeRef: { name: "t" } });
     copiedAt("2026-01-01T00:00:00Z");
-    expect((await run("restore x")).stderr).toMatch(/pass --backup original .* --backup copy/);
+    expect((await run("restore x --dry-run")).stderr).toMatch(/pass --backup original .* --backup copy/);
   });
 
   test("declines the jump of the revision only if asked, and never in place", async () => {
