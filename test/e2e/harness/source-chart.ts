@@ -65,6 +65,8 @@ function podSpec(source) {
     imagePullPolicy: "Never",
     args: etcdFlags(source),
     env: [{ name: "POD", valueFrom: { fieldRef: { fieldPath: "metadata.name" } } }],
+    // On a busy node, a pod without requests gets almost no CPU beside Kvorum's members, which have them.
+    resources: { requests: { cpu: "100m" } },
     readinessProbe: { httpGet: { path: "/readyz", port: METRICS_PORT }, periodSeconds: 1 },
     volumeMounts: ["data", "tls", "peer", "jwt"].map((name) => ({ name, mountPath: `/${name}` })),
     securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
