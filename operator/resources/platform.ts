@@ -18,4 +18,13 @@ export interface Platform {
    * to start a member.
    */
   readonly permitPublicKey: string;
+  /** For a Job or an archiver, the rules of the LimitRanges in its namespace. */
+  readonly limitRules?: readonly LimitRule[];
 }
+
+/** An entry of a LimitRange. Each field has a quantity for some resources. */
+export type LimitRule = Readonly<
+  Partial<
+    Record<"min" | "max" | "default" | "defaultRequest" | "maxLimitRequestRatio", Readonly<Record<string, string>>>
+  >
+>;

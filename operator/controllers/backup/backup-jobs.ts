@@ -7,6 +7,7 @@ import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { BackupJobPurpose } from "../../types/names.ts";
 import { isJobOf, findBackupJob, findBackupStore, uploadJobSpace } from "./backup-observation.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { jobPlatform } from "../limit-rules.ts";
 import { createJob } from "../create-job.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 import { snapshotJob } from "../../resources/jobs/snapshot-job.ts";
@@ -17,7 +18,7 @@ export async function createBackupJob(
   backup: EtcdBackup,
   task: BackupTask,
 ): Promise<void> {
-  const { informers, platform } = dependencies;
+  const { informers } = dependencies;
   const { namespace } = backup.metadata;
   const store = findBackupStore(dependencies, backup);
   if (!store) throw new Error(`EtcdBackupStore ${backup.spec.storeRef.name} no longer exists`);
@@ -26,7 +27,7 @@ export async function createBackupJob(
   const pod = isOnVolume ? informers.pods.get(keyText({ namespace, name: backup.spec.member ?? "" })) : undefined;
   const base = backupJob(
     { backup, store, task, ...(cluster && { cluster: cluster.spec }), node: pod?.spec?.nodeName },
-    platform,
+    jobPlatform(dependencies, namespace),
   );
   const desired =
     task.purpose === "delete" ? base : snapshotJob(base, store, uploadJobSpace(dependencies, backup, store));

@@ -9,6 +9,7 @@ import type { ArchiverState } from "../../types/backup/archive-schema.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import { archiverName, archiverSelector, hostUrl, POD_UID_HEADER, PORTS } from "../../types/names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { jobPlatform } from "../limit-rules.ts";
 import { findOwnedObject } from "../find-owned-object.ts";
 import { ForeignObjectError, FormerObjectError } from "../foreign-object-error.ts";
 import { BY_CLUSTER } from "../informers.ts";
@@ -50,7 +51,7 @@ export async function reconcileArchiver(
     }
     if (inputs.cluster.status?.clusterID === undefined)
       return withRestoringReason(await fetchArchiverState(dependencies, inputs), inputs);
-    const desired = archiverDeployment(inputs, dependencies.platform);
+    const desired = archiverDeployment(inputs, jobPlatform(dependencies, metadata.namespace));
     const live = await findOwnedObject(dependencies, schedule, deploymentKind, desired.metadata);
     await applyObject(dependencies, deploymentKind, desired, inheritedFrom(inputs.cluster.spec, inputs.store), {
       live,

@@ -19,6 +19,7 @@ import { ETCD_CLUSTER_SPEC } from "../../types/cluster/etcd-cluster-spec.ts";
 import { ANNOTATIONS, ARCHIVE_CONTAINER, LABELS } from "../../types/names.ts";
 import { withDefaults } from "../../types/schema/schema-defaults.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { jobPlatform } from "../limit-rules.ts";
 import { imageProblem } from "../image-format.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
@@ -138,7 +139,11 @@ async function startRehearsal(
   const space = rehearsalSpace(store, backup, rehearsalBytes(inputs));
   const problem = imageProblem(dependencies, cluster, store) ?? spaceProblem(store, space);
   if (problem) return problem;
-  const desired = snapshotJob(rehearsalJob(inputs, dependencies.platform), store, space);
+  const desired = snapshotJob(
+    rehearsalJob(inputs, jobPlatform(dependencies, schedule.metadata.namespace)),
+    store,
+    space,
+  );
   try {
     const inherited = inheritedFrom(cluster.spec, store);
     if (await createJob(dependencies, desired, inherited, (job) => ownObject(schedule, job) !== undefined))

@@ -9,6 +9,7 @@ import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { claimName, sourceJobName, type SourceJobPurpose } from "../../types/names.ts";
 import type { StoredJob } from "../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { jobPlatform } from "../limit-rules.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
@@ -66,14 +67,14 @@ async function createSourceJob(
   storeName: string,
   task: SourceTask,
 ): Promise<void> {
-  const { informers, platform } = dependencies;
+  const { informers } = dependencies;
   const { namespace } = restore.metadata;
   const { clusterName, inPlace, template } = restore.spec;
   const store = informers.stores.get(keyText({ namespace, name: storeName }));
   if (!store) throw new Error(`EtcdBackupStore ${storeName} no longer exists`);
   const live = inPlace ? informers.clusters.get(keyText({ namespace, name: clusterName })) : undefined;
   const cluster = live?.spec ?? template;
-  const job = sourceJob(restore, { task, store, cluster }, platform);
+  const job = sourceJob(restore, { task, store, cluster }, jobPlatform(dependencies, namespace));
   const space = fetchSpace(store, "check", restore.status?.snapshot ?? {}, live ?? { spec: template });
   const desired = task.purpose === "check" ? snapshotJob(job, store, space) : job;
   await createJob(dependencies, desired, inheritedFrom(cluster, store), () => true);

@@ -187,7 +187,7 @@ const JOBS = {
     resources: {
       ...RESOURCES,
       description:
-        "Resource requests and limits of the Jobs' containers, including ephemeral-storage. If unset, a Job requests 50m of CPU and 128Mi of memory and has no limits.",
+        "Resource requests and limits of the Jobs' containers, including ephemeral-storage. If unset, a Job requests 50m of CPU and 128Mi of memory, unless a LimitRange refuses that, and has no limits.",
     },
     scratch: SCRATCH,
     inheritedMetadata: {

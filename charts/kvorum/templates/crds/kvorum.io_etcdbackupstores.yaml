@@ -362,7 +362,7 @@ spec:
                   properties:
                     resources:
                       type: object
-                      description: Resource requests and limits of the Jobs' containers, including ephemeral-storage. If unset, a Job requests 50m of CPU and 128Mi of memory and has no limits.
+                      description: Resource requests and limits of the Jobs' containers, including ephemeral-storage. If unset, a Job requests 50m of CPU and 128Mi of memory, unless a LimitRange refuses that, and has no limits.
                       properties:
                         requests:
                           type: object

@@ -8,7 +8,7 @@ import {
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { memberObjectName } from "../../../types/names.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import { BY_NAMESPACE } from "../../informers.ts";
+import { limitRules } from "../../limit-rules.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 import { hasObject } from "../object-names.ts";
@@ -24,7 +24,7 @@ export function observeSettings(
   const { name, namespace } = cluster.metadata;
   const template = objects.statefulSet?.spec?.template;
   const claims = objects.claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
-  const rules = informers.limitRanges.byIndex(BY_NAMESPACE, namespace).flatMap(({ spec }) => spec?.limits ?? []);
+  const rules = limitRules({ informers }, namespace);
   return effectiveSettings(cluster, {
     applied: {
       ...(template && { compatibility: podEtcdRelease(template), tlsMode: podTlsMode(template) }),

@@ -23,6 +23,7 @@ import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { createJob } from "../../create-job.ts";
 import { ForeignObjectError } from "../../foreign-object-error.ts";
 import { BY_CLUSTER } from "../../informers.ts";
+import { jobPlatform } from "../../limit-rules.ts";
 import { strandedPods } from "../../stranded-pods.ts";
 import { createClaim } from "../create-claim.ts";
 import { findRestoreJob, restoreJobSpace, snapshotRecords } from "../observe/observe-seed-restore.ts";
@@ -70,7 +71,8 @@ async function removeStrandedPods(
 
 async function createRestoreJob(context: StepContext): Promise<void> {
   const { dependencies, cluster } = context;
-  const { informers, platform } = dependencies;
+  const { informers } = dependencies;
+  const platform = jobPlatform(dependencies, cluster.metadata.namespace);
   const snapshot = seedSnapshot(cluster);
   const { namespace } = cluster.metadata;
   const store = snapshot && informers.stores.get(keyText({ namespace, name: snapshot.storeRef.name }));

@@ -23,6 +23,7 @@ export const KINDS = {
   clusters: "kvorum.io/v1alpha1/etcdclusters",
   backups: "kvorum.io/v1alpha1/etcdbackups",
   schedules: "kvorum.io/v1alpha1/etcdbackupschedules",
+  limitRanges: "v1/limitranges",
   stores: "kvorum.io/v1alpha1/etcdbackupstores",
   restores: "kvorum.io/v1alpha1/etcdrestores",
   users: "kvorum.io/v1alpha1/etcdusers",
@@ -251,7 +252,9 @@ export class ControllerFixture {
     await this.harness.until("the caches", () =>
       (Object.keys(KINDS) as Kind[]).every((kind) => {
         const isWatched = (object: StoredObject): boolean =>
-          KINDS[kind].startsWith("kvorum.io/") || object.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER;
+          KINDS[kind].startsWith("kvorum.io/") ||
+          kind === "limitRanges" ||
+          object.metadata.labels?.[LABELS.managedBy] === FIELD_MANAGER;
         const stored = this.harness.kube.store.list({ resource: KINDS[kind], namespace: undefined }).filter(isWatched);
         const cached = new Set(
           this.dependencies.informers[kind].list().map(({ metadata }) => metadata.resourceVersion),

@@ -38,6 +38,23 @@ async function completeUpload(): Promise<void> {
 }
 
 describe("a backup", () => {
+  test.each([
+    [{ min: { cpu: "100m" } }, { memory: "128Mi" }],
+    [{ default: { memory: "100Mi" } }, { cpu: "50m" }],
+    [{ default: { cpu: "1", memory: "256Mi" }, maxLimitRequestRatio: { cpu: "4", memory: "2" } }, { memory: "128Mi" }],
+    [
+      { min: { cpu: "50m" }, default: { cpu: "2", memory: "2Gi" } },
+      { cpu: "50m", memory: "128Mi" },
+    ],
+  ])("under the LimitRange %j, the Job requests %j", async (rule, requests) => {
+    await fixture.put("limitRanges", { metadata: { name: "r" }, spec: { limits: [{ type: "Container", ...rule }] } });
+    await createClusterAndStore();
+    await createBackup();
+    await reconcileUntilSettled();
+    const { cpu, memory } = fixture.get("jobs", "b-upload").spec.template.spec.containers[0].resources.requests;
+    expect({ cpu, memory }).toEqual(requests);
+  });
+
   test("a Job takes the backup from the most up-to-date healthy follower, and the status describes the snapshot", async () => {
     await createClusterAndStore();
     await createBackup();
