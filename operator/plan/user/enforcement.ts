@@ -20,6 +20,8 @@ export function unenforced(cluster: EtcdCluster, isAuthEnabled: boolean | undefi
   if (isAuthEnabled === undefined)
     return { reason: "AuthPending", message: `waiting for EtcdCluster ${name} to report that authentication is on` };
   const cause = `authentication is off in EtcdCluster ${name}, so this user's permissions are not enforced`;
+  if (followsPartner(cluster) && desired === true)
+    return { reason: "AuthPending", message: `${cause} yet: its primary needs spec.auth.enabled set to true too` };
   if (followsPartner(cluster))
     return {
       reason: "AuthDisabled",

@@ -112,8 +112,8 @@ function isCacheSufficient(
   const desired = cluster.spec.auth?.enabled;
   // A cached "enabled" keeps TLS, but only a fresh "disabled" may turn it off.
   if (isDisablingTls) return cachedIsEnabled && desired !== false;
-  // A standby never changes authentication.
-  if (followsPartner(cluster)) return true;
+  // A standby never changes authentication, but its users wait for the change that its spec expects of the primary.
+  if (followsPartner(cluster)) return cachedIsEnabled === (desired ?? cachedIsEnabled);
   // The former primary may have changed it since the query.
   if (mayBeStale) return false;
   // The operator does not enable authentication unless TLS is required.

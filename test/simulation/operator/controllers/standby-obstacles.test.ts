@@ -122,3 +122,22 @@ test("a user that only lacks authentication blocks no switchover", async () => {
   for (let round = 0; round < 10; round++) await simulation.runRound();
   expect(simulation.members.allRafts[0].switchovers).toBe(1);
 });
+
+test("a standby sees at once that its primary has turned authentication on, and never advises to set it again", async () => {
+  await createSites();
+  simulation.objects.create("users", etcdUser());
+  await simulation.settle();
+  simulation.objects.patch("users", "shop", { spec: { clusterRef: { name: "y" } } });
+  patch("y", { auth: { enabled: true } });
+  await simulation.settle();
+  const ready = findCondition(simulation.objects.get("users", "shop").status.conditions, "Ready");
+  expect.soft(ready).toMatchObject({ reason: "AuthPending", message: expect.stringContaining("its primary") });
+  for (const enabled of [true, false, true]) {
+    for (const name of SITES) patch(name, { auth: { enabled } });
+    const isSeenBy = (name) => () => simulation.cluster(name).status.auth?.enabled === enabled;
+    await simulation.runUntil("the primary has changed it", isSeenBy("x"));
+    const startMs = simulation.clock.nowMs;
+    await simulation.runUntil("the standby has seen it", isSeenBy("y"));
+    expect(simulation.clock.nowMs - startMs).toBeLessThanOrEqual(10_000);
+  }
+});
