@@ -5,7 +5,10 @@ import { joinProgress } from "../standby/join-progress.ts";
 
 /** Follows a standby until it has joined. Its first wait is for the primary's rollout, so that is shown instead. */
 export function pairJoinProgress(primary: EtcdCluster, standby: EtcdCluster): Progress {
-  return busy(primary) ?? named(standby, joinProgress(standby));
+  const progress = named(standby, joinProgress(standby));
+  const { reason } = findCondition(primary.status?.conditions, "Ready") ?? {};
+  const isHeldUp = progress.state === "Running" && (reason === "RolloutStalled" || reason === "RolloutBlocked");
+  return busy(primary) ?? (isHeldUp ? named(primary, clusterProgress(primary, [], undefined)) : progress);
 }
 
 /** Follows both sites until they run with their current specs, and agree that a switchover is possible. */

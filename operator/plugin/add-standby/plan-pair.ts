@@ -7,7 +7,14 @@ import type { Session } from "../session.ts";
 import { listLinks } from "../standby/create-links.ts";
 import { linkedPods, linkHosts, type StoredService } from "../standby/link-service.ts";
 import type { NamedSite } from "../standby/partner-site.ts";
-import { caSecretNames, findTarget, sharedCAData, type CAFlags, type CATarget } from "../standby/shared-ca.ts";
+import {
+  caSecretNames,
+  findTarget,
+  holdsData,
+  sharedCAData,
+  type CAFlags,
+  type CATarget,
+} from "../standby/shared-ca.ts";
 import { requireNewStandby, requirePrimary, requireStandby } from "./check-pair.ts";
 import { connectedSpec, copiedRecord, standbySpec, type Connection, type SpecFlags } from "./pair-specs.ts";
 import { readStandbySite } from "./read-standby-site.ts";
@@ -28,7 +35,7 @@ export interface SitePlan extends NamedSite {
 export interface PairPlan extends Readonly<Record<"omitted" | "changed" | "own" | "unchecked", readonly string[]>> {
   readonly primary: SitePlan & { readonly cluster: EtcdCluster };
   readonly standby: SitePlan;
-  /** Undefined if the sites use their owner's certificates. */
+  /** Undefined if both sites have the CA, or use their owner's certificates. */
   readonly ca: { readonly data: SecretData; readonly targets: readonly CATarget[] } | undefined;
 }
 
@@ -108,6 +115,7 @@ function caTarget({ session, name }: NamedSite, secret: string | undefined): rea
 async function planCA(session: Session, cluster: EtcdCluster, targets: readonly CATarget[]): Promise<PairPlan["ca"]> {
   if (targets.length === 0) return undefined;
   // A Secret that has another purpose stops the command before its first write.
-  await Promise.all(targets.map(findTarget));
-  return { data: await sharedCAData({ session, cluster }), targets };
+  const existing = await Promise.all(targets.map(findTarget));
+  const data = await sharedCAData({ session, cluster });
+  return existing.every((secret) => holdsData(secret, data)) ? undefined : { data, targets };
 }

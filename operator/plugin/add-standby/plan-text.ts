@@ -4,7 +4,7 @@ import { linkServiceName, missingLinks } from "../standby/link-service.ts";
 import type { PairPlan, SitePlan } from "./plan-pair.ts";
 
 /** Describes what the command will do, and what it leaves out. */
-export function planText(plan: PairPlan, users: readonly EtcdUser[]): string {
+export function planText(plan: PairPlan, users: readonly EtcdUser[], pruned: readonly EtcdUser[]): string {
   const { primary, standby, ca, changed } = plan;
   const secrets = [...new Set(ca?.targets.map(({ secret }) => secret))];
   const links = [primary, standby].flatMap(newLinks);
@@ -19,6 +19,11 @@ export function planText(plan: PairPlan, users: readonly EtcdUser[]): string {
       ? connectionStep(standby, primary)
       : [`Create ${standby.name} with the settings of ${primary.name}.`]),
     ...listed(changed, (fields) => `Give ${standby.name} these settings of ${primary.name}: ${fields}.`),
+    ...listed(
+      pruned.map(({ metadata }) => metadata.name),
+      (names) =>
+        `Delete the EtcdUsers ${names} of ${standby.name}, with their Secrets, unless ${primary.name} still has their users.`,
+    ),
     ...listed(
       users.map(({ metadata }) => metadata.name),
       (names) => `Copy the EtcdUsers ${names}, with any passwords.`,

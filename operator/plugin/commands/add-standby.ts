@@ -16,7 +16,14 @@ import { follow, rereadCluster, type Progress } from "../follow.ts";
 import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession } from "../session.ts";
-import { copyUsers, listUsers, pruneOption, requireNoLeftovers, type CopyFlags } from "../standby/copy-users.ts";
+import {
+  copyUsers,
+  leftovers,
+  listUsers,
+  pruneOption,
+  requireNoLeftovers,
+  type CopyFlags,
+} from "../standby/copy-users.ts";
 import { annotationOption, awaitLinks, createMissingLinks, type LinkFlags } from "../standby/create-links.ts";
 import { PUBLIC_LINK_REMEDY, publicLinks } from "../standby/link-service.ts";
 import { addNewPartner, openNewPartner, type NewPartnerFlags, type Site } from "../standby/partner-site.ts";
@@ -56,8 +63,10 @@ async function addStandby(open: OpenSession, name: string, flags: Flags): Promis
   const readPlan = (): Promise<PairPlan> => planPair({ session, name }, other, flags);
   const plan = await readPlan();
   const users = await listUsers(plan.primary);
-  if (!flags.dryRun && !plan.standby.cluster) await requireAccepted(plan.standby);
-  session.printNote(planText(plan, users));
+  const { cluster } = plan.standby;
+  if (!flags.dryRun && !cluster) await requireAccepted(plan.standby);
+  const pruned = flags.prune && cluster ? await leftovers(users, { ...other, cluster }) : [];
+  session.printNote(planText(plan, users, pruned));
   if (flags.dryRun) printManifests(plan, users, flags);
   else {
     if (!flags.yes && "isTTY" in session.streams.stdin && session.streams.stdin.isTTY) await confirm(session);

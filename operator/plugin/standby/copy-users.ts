@@ -59,7 +59,8 @@ export function userCopy(
   return { apiVersion: API_VERSION, kind: userKind.kind, ...copy };
 }
 
-async function leftovers(users: readonly EtcdUser[], standby: Site): Promise<readonly EtcdUser[]> {
+/** Lists the standby's EtcdUsers that are not among the primary's `users`. */
+export async function leftovers(users: readonly EtcdUser[], standby: Site): Promise<readonly EtcdUser[]> {
   return (await listUsers(standby)).filter((copy) => !users.some((user) => isSameUser(user, copy)));
 }
 
@@ -122,7 +123,9 @@ async function copyWithPassword(
   if (spec.login === "Password" && password === undefined && ready?.reason !== "AuthDisabled")
     throw new PluginError(`EtcdUser ${metadata.name} of ${spec.clusterRef.name} has no password yet: see its status`);
   const copy = await copyUser(standby, user);
-  const result = await follow(session, () => copyPassword(standby.session, copy, password), timeoutMs);
+  // Otherwise the standby's AuthDisabled is outdated, as just after authentication was turned on.
+  const isAuthDisabled = ready?.reason === "AuthDisabled";
+  const result = await follow(session, () => copyPassword(standby.session, copy, password, isAuthDisabled), timeoutMs);
   session.streams.stdout.write(`${result}\n`);
 }
 
@@ -140,7 +143,12 @@ async function copyUser({ session, cluster }: Site, user: EtcdUser): Promise<Etc
 }
 
 /** Sets the password once the standby's operator has issued the Secret, and returns the state of the user. */
-async function copyPassword(session: Session, user: EtcdUser, password: string | undefined): Promise<Progress> {
+async function copyPassword(
+  session: Session,
+  user: EtcdUser,
+  password: string | undefined,
+  isAuthDisabled: boolean,
+): Promise<Progress> {
   const { name } = user.metadata;
   const stored = password === undefined ? undefined : await readPassword(session, user);
   if (stored !== undefined && stored !== password)
@@ -150,7 +158,7 @@ async function copyPassword(session: Session, user: EtcdUser, password: string |
   const ready = reported?.observedGeneration === metadata.generation ? reported : undefined;
   if (matchesSpec(ready) && stored === password)
     return { state: "Done", message: `etcduser/${name} matches the primary's` };
-  const getsNoSecret = ready?.reason === "AuthDisabled" && stored === undefined;
+  const getsNoSecret = isAuthDisabled && ready?.reason === "AuthDisabled" && stored === undefined;
   const state = getsNoSecret || FAILURE_REASONS.has(ready?.reason ?? "") ? "Failed" : "Running";
   return { state, message: `EtcdUser ${name}: ${ready?.message ?? WAITING_FOR_OPERATOR}` };
 }

@@ -86,11 +86,16 @@ export async function writeSharedCA(targets: readonly CATarget[], data: SecretDa
   for (const [index, { session, cluster, secret }] of targets.entries()) {
     const metadata = { ...session.key(secret), labels: { [LABELS.authorityOf]: cluster } };
     const object = { metadata, type: "kubernetes.io/tls", data };
-    if (Object.entries(data).every(([key, value]) => (existing[index]?.data?.[key] ?? "") === (value ?? ""))) continue;
+    if (holdsData(existing[index], data)) continue;
     if (existing[index]) await session.client.mergePatch(secretKind, session.key(secret), { data });
     else await session.client.create(secretKind, object);
     session.printNote(`secret/${secret} of ${cluster} ${existing[index] ? "patched" : "created"}`);
   }
+}
+
+/** Checks whether a target's Secret already has the CA. */
+export function holdsData(secret: { readonly data?: SecretData } | undefined, data: SecretData): boolean {
+  return Object.entries(data).every(([key, value]) => (secret?.data?.[key] ?? "") === (value ?? ""));
 }
 
 /** Reads the Secret of a target. Throws if it exists for another purpose. */

@@ -54,6 +54,12 @@ function operate(site) {
   const conditions = world.conditions[name] ?? (west.objects.find("clusters", "west") ? READY : SERVING);
   site.report({ ...(!cluster.status?.clusterID && NEW_CLUSTER), partner, conditions });
   for (const { metadata } of objects.list("users")) {
+    if (world.withoutAuth?.includes(name)) {
+      const disabled = condition("Ready", "False", "AuthDisabled", "authentication is off");
+      const status = { conditions: [{ ...disabled, observedGeneration: metadata.generation }] };
+      objects.setStatus("users", metadata.name, status);
+      continue;
+    }
     const exists = world.primary.objects.find("users", metadata.name) !== undefined;
     const ready = exists ? condition("Ready", "True", "UserReady") : condition("Ready", "False", "DiffersFromPrimary");
     objects.setStatus("users", metadata.name, { conditions: [{ ...ready, observedGeneration: metadata.generation }] });
@@ -121,7 +127,7 @@ describe("a first run", () => {
     expect(stderr).toMatch(/^Plan for the primary ns\/east[^]*west has no backups yet.* an EtcdBackupStore/);
     expect(stdout).toMatch(/a switchover is possible\n$/);
     const counts = [east, west].map((site) => site.writes.length);
-    expect((await succeed()).stderr).not.toMatch(/Create|Set spec|Give west|its own/);
+    expect((await succeed()).stderr).not.toMatch(/Create|Put the CA|Set spec|Give west|its own/);
     expect([east, west].map((site) => site.writes.length)).toEqual(counts);
   });
 
@@ -175,6 +181,13 @@ describe("a first run", () => {
       code: 1,
       stderr: expect.stringMatching(/timed out.*an obstacle/),
     });
+  });
+
+  test("shows the primary's stalled rollout, for which the standby waits", async () => {
+    createPrimary();
+    const stalled = ["Ready", "Progressing"].map((type) => condition(type, "False", "RolloutStalled", "no pod"));
+    world.conditions = { east: stalled, west: [condition("Ready", "False", "StandbyBlocked", "not admitted")] };
+    expect((await run(`${ADD} --timeout 1ms`)).stderr).toMatch(/timed out.*east: no pod/);
   });
 
   test("names the schedule that the new site lacks", async () => {
@@ -386,6 +399,15 @@ describe("a later run", () => {
     expect([names(east, "services"), names(west, "services")]).toEqual([[], []]);
   });
 
+  test.each([
+    ["waits until the standby has seen the primary's authentication", ["west"], /timed out.*authentication is off/],
+    ["fails if the primary has none either", ["east", "west"], /error: EtcdUser app: authentication is off/],
+  ])("for a password that the standby has no Secret for, it %s", async (_, withoutAuth, error) => {
+    createPrimary();
+    world.withoutAuth = withoutAuth;
+    expect((await run(`${ADD} --timeout 1ms`)).stderr).toMatch(error);
+  });
+
   test("copies a new user, and deletes a removed one only with --prune", async () => {
     createPrimary();
     await succeed();
@@ -395,7 +417,8 @@ describe("a later run", () => {
       code: 1,
       stderr: expect.stringMatching(/^error: no switchover.* app.*--prune/m),
     });
-    await succeed(`${ADD} --prune`);
+    expect((await succeed(`${ADD} --dry-run`)).stderr).not.toContain("- Delete");
+    expect((await succeed(`${ADD} --prune`)).stderr).toContain("- Delete the EtcdUsers app of west");
     expect(names(west, "users")).toEqual(["second"]);
   });
 });
