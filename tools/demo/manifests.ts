@@ -17,8 +17,6 @@ metadata: { name: example }
 spec:
   replicas: 3
   storage: { size: 1Gi }
-  server: { autoCompaction: { retention: 1h } }
-  resources: { requests: { cpu: 100m, memory: 256Mi } }
   auth: { enabled: true }
   audit: { rules: [{ prefix: demo/, operations: [Write] }] }
 `;
