@@ -112,6 +112,12 @@ export const SERVER_STEPS: readonly Step[] = [
     suite("memory-limit/memory-limit"),
   ),
   step(
+    "memory-mixes",
+    "Mixed loads neither kill a member nor cut off its clients",
+    ["root", "cgroup v1"],
+    suite("memory-mixes/memory-mixes"),
+  ),
+  step(
     "full-disk",
     "A member on a full disk exits cleanly and recovers",
     ["root", "etcd"],

@@ -1,0 +1,203 @@
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import { gzipSync } from "node:zlib";
+import { messagePrefix, PREFIX_BYTES } from "../../../server/grpc/message-reader.ts";
+import {
+  Compare_CompareResult as Result,
+  Compare_CompareTarget as Target,
+  KV,
+  Lease,
+  Maintenance,
+  Watch,
+} from "../../../server/proto/gen/rpc_pb.js";
+import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
+import { rawCall } from "../../support/network/greedy-host.ts";
+
+/** A client that reads at this rate must never be closed. */
+const SLOW_BYTES_PER_SECOND = 1_000_000;
+const MAX_RESUMED_REVISIONS = 800;
+const NAMES_THE_LIMIT = /larger than max \(\d+ vs\. \d+\)/;
+
+export const keyOf = (index: number): Buffer => Buffer.from(`key/${String(index).padStart(5, "0")}`);
+const ALL_KEYS = { key: Buffer.from("key/"), rangeEnd: Buffer.from("key0") };
+const put = (value) => ({ request: { case: "requestPut", value } });
+const range = (value) => ({ request: { case: "requestRange", value } });
+const base64 = (fields) =>
+  Buffer.from(JSON.stringify(fields, (key, value) => (key ? fields[key].toString("base64") : value)));
+
+/** The keys that the loads of a mix share, and the last revision that the bystander has seen. */
+export class Data {
+  revision = 1n;
+  readonly keys: number;
+  readonly value: Buffer;
+  readonly #bodies = new Map<string, Uint8Array>();
+
+  constructor(keys: number, valueBytes: number) {
+    this.keys = keys;
+    this.value = randomBytes(valueBytes);
+  }
+
+  /** Returns `count` neighboring keys, or fewer at the end. */
+  span(turn: number, count: number) {
+    return { key: keyOf(turn % this.keys), rangeEnd: keyOf((turn % this.keys) + count) };
+  }
+
+  /** Builds a request about one key only once. */
+  body(name: string, turn: number, build: (key: Buffer) => Uint8Array): Uint8Array {
+    const id = `${name} ${turn % this.keys}`;
+    return this.#bodies.get(id) ?? this.#bodies.set(id, build(keyOf(turn % this.keys))).get(id);
+  }
+}
+
+function repeated(name, method, request) {
+  return ({ connection, data, turn }) =>
+    connection.call(
+      method,
+      {},
+      { body: data.body(name, turn, (key) => rawCall(method, request(key, data.value)).body) },
+    );
+}
+
+/** kube-apiserver's update. */
+const update = (result, modRevision) => (key, value) => ({
+  compare: [{ key, result, target: Target.MOD, targetUnion: { case: "modRevision", value: modRevision } }],
+  success: [put({ key, value })],
+  failure: [range({ key })],
+});
+
+function watch({ prevKv = false, isResuming = false, bytesPerSecond = Infinity }) {
+  return async ({ connection, data, turn, signal, onProgress }) => {
+    const back = BigInt((turn * 7919) % MAX_RESUMED_REVISIONS);
+    const startRevision = isResuming ? (data.revision > back ? data.revision - back : 1n) : 0n;
+    const request = { requestUnion: { case: "createRequest", value: { ...ALL_KEYS, prevKv, startRevision } } };
+    const endMs = isResuming ? performance.now() + 3000 : Infinity;
+    for await (const response of connection.stream(Watch.method.watch, request, signal, bytesPerSecond)) {
+      if (response?.compactRevision > 0n) return sleep(100);
+      if (response?.canceled) throw new Error(response.cancelReason);
+      if (!response?.created) onProgress();
+      if (signal.aborted || performance.now() > endMs) return;
+    }
+  };
+}
+
+function unlessTooLarge(bytes: number, memoryBytes: number) {
+  return (error) =>
+    bytes > memoryBytes / 8 && NAMES_THE_LIMIT.test(error.message) ? undefined : Promise.reject(error);
+}
+
+/**
+ * One turn of a worker for each kind of load. `maxWorkers` keeps a load's backlog short enough to finish. A load with
+ * `isStalled` does not read, so the member may close its connections.
+ */
+export const LOADS = {
+  puts: { run: repeated("put", KV.method.put, (key, value) => ({ key, value })) },
+  "puts with previous values": { run: repeated("swap", KV.method.put, (key, value) => ({ key, value, prevKv: true })) },
+  "compressed puts": {
+    run({ connection, data }) {
+      const body = data.body("gzip", 0, (key) => {
+        const plain = rawCall(KV.method.put, { key, value: Buffer.alloc(data.value.length) }).body;
+        const message = gzipSync(plain.subarray(PREFIX_BYTES));
+        return Buffer.concat([Buffer.of(1), messagePrefix(message.length).subarray(1), message]);
+      });
+      return connection.call(KV.method.put, {}, { body, headers: { "grpc-encoding": "gzip" } });
+    },
+  },
+  updates: { run: repeated("update", KV.method.txn, update(Result.NOT_EQUAL, 1n)) },
+  "stale updates": {
+    run: repeated("stale", KV.method.txn, (key, value) => update(Result.EQUAL, 1n)(key, value.subarray(0, 100))),
+  },
+  "large stale updates": { run: repeated("large stale", KV.method.txn, update(Result.EQUAL, 1n)) },
+  "writes that read": {
+    maxWorkers: 100,
+    run: ({ connection, data, turn }) =>
+      connection.call(KV.method.txn, { success: [put({ key: Buffer.from("other") }), range(data.span(turn, 3))] }),
+  },
+  "deletions with previous values": {
+    maxWorkers: 100,
+    async run({ connection, data, turn }) {
+      const key = Buffer.from(`key/deleted/${turn}`);
+      await connection.call(KV.method.put, { key, value: data.value });
+      await connection.call(KV.method.deleteRange, {
+        key,
+        rangeEnd: Buffer.from(`key/deleted/${turn}!`),
+        prevKv: true,
+      });
+    },
+  },
+  leases: {
+    maxWorkers: 100,
+    async run({ connection, data, turn }) {
+      const { ID } = await connection.call(Lease.method.leaseGrant, { TTL: 600n });
+      await connection.call(KV.method.put, { key: Buffer.from(`key/leased/${turn}`), value: data.value, lease: ID });
+      await connection.call(Lease.method.leaseTimeToLive, { ID, keys: true });
+      await connection.call(Lease.method.leaseRevoke, { ID });
+    },
+  },
+  locks: {
+    maxWorkers: 30,
+    async run({ connection }) {
+      const { ID } = await connection.call(Lease.method.leaseGrant, { TTL: 600n });
+      await connection.call(Lock.method.lock, { name: Buffer.from("lock"), lease: ID });
+      await connection.call(Lease.method.leaseRevoke, { ID });
+    },
+  },
+  compactions: {
+    maxWorkers: 1,
+    async run({ connection, data }) {
+      const { revision } = data;
+      await sleep(1000);
+      await connection.call(KV.method.compact, { revision }).catch((error) => {
+        if (!error.message.includes("has been compacted")) throw error;
+      });
+    },
+  },
+  gets: { run: repeated("get", KV.method.range, (key) => ({ key })) },
+  "lists of five keys": {
+    maxWorkers: 100,
+    run: ({ connection, data, turn }) => connection.call(KV.method.range, data.span(turn, 5)),
+  },
+  "lists of all keys": {
+    maxWorkers: 8,
+    run: ({ connection, data, memoryBytes }) =>
+      connection
+        .call(KV.method.range, data.span(0, data.keys))
+        .catch(unlessTooLarge(data.keys * data.value.length, memoryBytes)),
+  },
+  "lists without values": {
+    maxWorkers: 30,
+    run: ({ connection }) => connection.call(KV.method.range, { ...ALL_KEYS, keysOnly: true }),
+  },
+  "read-only transactions": {
+    maxWorkers: 100,
+    run: ({ connection, data, turn }) =>
+      connection.call(KV.method.txn, { success: [range(data.span(turn, 2)), range(data.span(turn + 2, 1))] }),
+  },
+  "streamed ranges": { maxWorkers: 8, run: ({ connection }) => connection.call(KV.method.rangeStream, ALL_KEYS) },
+  snapshots: { maxWorkers: 2, run: ({ connection }) => connection.call(Maintenance.method.snapshot, {}) },
+  "JSON puts": {
+    maxWorkers: 100,
+    run: ({ connection, data, turn }) =>
+      connection.post(
+        "/v3/kv/put",
+        data.body("json", turn, (key) => base64({ key, value: data.value })),
+      ),
+  },
+  "JSON gets": {
+    maxWorkers: 100,
+    run: ({ connection, data, turn }) => connection.post("/v3/kv/range", base64({ key: keyOf(turn % data.keys) })),
+  },
+  watchers: { run: watch({}) },
+  "watchers of previous values": { run: watch({ prevKv: true }) },
+  "resuming watchers": { maxWorkers: 100, run: watch({ prevKv: true, isResuming: true }) },
+  "slow watchers": { maxWorkers: 30, run: watch({ prevKv: true, bytesPerSecond: SLOW_BYTES_PER_SECOND }) },
+  "slow lists": {
+    maxWorkers: 8,
+    run: ({ connection, data, turn }) =>
+      connection.call(KV.method.range, data.span(turn, 3), { bytesPerSecond: SLOW_BYTES_PER_SECOND }),
+  },
+  "stalled watchers": { isStalled: true, run: watch({ prevKv: true, isResuming: true, bytesPerSecond: 1000 }) },
+  "stalled lists": {
+    isStalled: true,
+    run: ({ connection, data, turn }) => connection.call(KV.method.range, data.span(turn, 5), { bytesPerSecond: 1000 }),
+  },
+};

@@ -1,0 +1,167 @@
+import { setMaxListeners } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Option } from "commander";
+import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import {
+  keepOption,
+  parseNumber,
+  seedOption,
+  serverOption,
+  suiteCommand,
+} from "../../support/harness/suite-command.ts";
+import { Verdicts } from "../../support/harness/verdicts.ts";
+import { Cluster } from "../../support/members/cluster.ts";
+import { serverBinary } from "../../support/members/server-binary.ts";
+import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import { processMemory } from "../../support/processes/process-stats.ts";
+import { Connection } from "./connection.ts";
+import { Data, keyOf, LOADS } from "./loads.ts";
+import { describeMix, drawMix, KNOWN_MIXES } from "./mixes.ts";
+
+const values = suiteCommand(
+  "memory-mixes",
+  `Runs three or four loads at a time against members under a real memory limit. No member may be killed or lose its
+leadership, no client that reads may be closed or fail, and a bystander must keep its lease. It runs the mixes that once failed,
+and then seeded ones. An election or a timeout during which the disk has stalled is reported, but does not count. Needs root and cgroup v1.`,
+)
+  .option("--mixes <n>", "the number of seeded mixes", parseNumber, 6)
+  .addOption(new Option("--known <name...>", "the known mixes to run").choices([...Object.keys(KNOWN_MIXES), "none"]))
+  .option("--only <load...>", "leave out the other loads of each mix, to find the cause of a failure")
+  .option("--seconds <n>", "the duration of each mix", parseNumber, 10)
+  .addOption(seedOption("the seed of the first mix"))
+  .addOption(serverOption())
+  .addOption(keepOption())
+  .parse()
+  .opts();
+
+/** The time in which the calls that are running at the end of a mix must finish. */
+const DRAIN_MS = 90_000;
+const LEASE_SECONDS = 5n;
+const verdicts = new Verdicts();
+
+await verdicts.conclude(async () => {
+  const known = Object.entries(KNOWN_MIXES).filter(([name]) => values.known?.includes(name) ?? true);
+  const seeds = Array.from({ length: values.mixes }, (_, index) => values.seed + index);
+  for (const [name, mix] of [...known, ...seeds.map((seed) => [`seed ${seed}`, drawMix(seed)] as const)]) {
+    mix.loads = mix.loads.filter(({ kind }) => values.only?.includes(kind) ?? true);
+    const { faults, figures } = await runMix(mix).catch((error) => ({ faults: [String(error)], figures: "" }));
+    verdicts.check(faults.length === 0, [`${name}: ${describeMix(mix)}`, figures, ...faults].join("\n       "));
+  }
+});
+
+async function runMix(mix) {
+  await using stack = new AsyncDisposableStack();
+  const cluster = await startMembers(stack, mix);
+  const connect = (member, host) =>
+    stack.adopt(new Connection(member.clientUrl, `127.0.0.${host}`), (it) => it.close());
+  const leader = await cluster.leader();
+  const data = new Data(mix.keys, mix.valueBytes);
+  const bystander = connect(leader, 2);
+  await fill(bystander, data);
+  const { raftTerm } = await leader.client.status();
+
+  let peakBytes = 0;
+  const sample = () => {
+    for (const member of cluster.members)
+      if (member.isRunning) peakBytes = Math.max(peakBytes, processMemory(member.pid).anonymous);
+  };
+  stack.adopt(setInterval(sample, 50), clearInterval);
+  const faults = new Map<string, number>();
+  const onFault = (name) => (error) =>
+    void faults.set(`${name}: ${error.message}`, (faults.get(`${name}: ${error.message}`) ?? 0) + 1);
+  const [loading, watching] = [new AbortController(), new AbortController()];
+  setMaxListeners(0, loading.signal);
+  const standingBy = standBy(bystander, data, watching.signal).catch(onFault("the bystander"));
+  const runs = mix.loads.map((load, index) => {
+    const connections = Array.from({ length: load.connections }, (_, nth) =>
+      connect(cluster.member((index + nth) % mix.size), load.host),
+    );
+    return startLoad(
+      load,
+      connections,
+      { data, signal: loading.signal, memoryBytes: mix.mebibytes * 2 ** 20 },
+      onFault(load.kind),
+    );
+  });
+  await sleep(values.seconds * 1000);
+  loading.abort();
+  const readers = runs.filter(({ isStalled }) => !isStalled);
+  const deadline = sleep(DRAIN_MS, new Error("its calls did not finish"), { ref: false });
+  for (const { kind, done, progress } of readers) {
+    const error = await Promise.race([done, deadline]);
+    if (error instanceof Error) onFault(kind)(error);
+    else if (progress() === 0) onFault(kind)(new Error("it made no progress"));
+  }
+  watching.abort();
+  await Promise.race([standingBy, deadline]);
+
+  const figures = `peak ${Math.round(peakBytes / 2 ** 20)} MiB; ${readers.map(({ kind, progress }) => `${progress()} ${kind}`).join(", ")}`;
+  const killed = cluster.members.filter(({ isRunning }) => !isRunning);
+  if (killed.length > 0) return { figures, faults: killed.map(({ name, exit }) => `${name} ended with ${exit}`) };
+  if ((await leader.client.status()).raftTerm !== raftTerm) onFault("the leader")(new Error("there was an election"));
+  const texts = [...faults].map(([text, count]) => `${count} × ${text}`);
+  // Three members can write more than their one disk takes. A leader then hands over, and writes time out.
+  const hasDiskStalled = cluster.members.some((member) => member.lineWith(`"cause":"wal-stalled"`) !== undefined);
+  const ofDisk = texts.filter((text) => hasDiskStalled && /there was an election|request timed out/.test(text));
+  return {
+    figures: ofDisk.length > 0 ? `${figures}; the disk stalled, which explains ${ofDisk.join(", ")}` : figures,
+    faults: texts.filter((text) => !ofDisk.includes(text)).slice(0, 8),
+  };
+}
+
+async function startMembers(stack, { mebibytes, size, isTls, threads }) {
+  const binary = serverBinary(values.server);
+  const cgroups = Array.from({ length: size }, () => stack.use(new MemoryCgroup(mebibytes)));
+  const flags = ["--quota-backend-bytes=-1", ...(binary.isKvorum ? [`--io-threads=${threads}`] : [])];
+  const wrapper = ({ name }) => cgroups[Number(name.slice(1))].wrapper;
+  const cluster = stack.adopt(await Cluster.create({ binary, size, isTls, flags, wrapper }), (it) =>
+    it.destroy(values.keep),
+  );
+  await cluster.start();
+  return cluster;
+}
+
+async function fill(connection, data) {
+  const perRequest = Math.min(100, Math.ceil(500_000 / data.value.length));
+  for (let first = 0; first < data.keys; first += perRequest) {
+    const keys = Array.from({ length: Math.min(perRequest, data.keys - first) }, (_, index) => keyOf(first + index));
+    const success = keys.map((key) => ({ request: { case: "requestPut", value: { key, value: data.value } } }));
+    await connection.call(KV.method.txn, { success });
+  }
+}
+
+/** Renews a short lease, and writes a key on it. The watchers see that key, so they always have something to read. */
+async function standBy(connection, data, signal) {
+  const { ID } = await connection.call(Lease.method.leaseGrant, { TTL: LEASE_SECONDS });
+  const renew = async () => {
+    for (; !signal.aborted; await sleep(1000))
+      if ((await connection.call(Lease.method.leaseKeepAlive, { ID })).TTL === 0n) throw new Error("its lease expired");
+  };
+  const write = async () => {
+    for (const key = Buffer.from("key/bystander"); !signal.aborted; await sleep(200))
+      data.revision = (await connection.call(KV.method.put, { key, lease: ID })).header.revision;
+  };
+  await Promise.all([renew(), write()]);
+}
+
+function startLoad({ kind, workers }, connections, shared, onFault) {
+  const { run, isStalled = false } = LOADS[kind];
+  let [turns, progress] = [0, 0];
+  const onProgress = () => progress++;
+  const work = async (connection) => {
+    while (!shared.signal.aborted && !connection.isClosed) {
+      try {
+        await run({ ...shared, connection, turn: turns++, onProgress });
+        if (!kind.includes("watchers")) onProgress();
+      } catch (error) {
+        if (!isStalled) onFault(error);
+        await sleep(100);
+      }
+    }
+    if (connection.isClosed && !isStalled) onFault(new Error("the member closed its connection"));
+  };
+  const done = Promise.all(
+    Array.from({ length: workers }, (_, index) => work(connections[index % connections.length])),
+  );
+  return { kind, isStalled, done, progress: () => progress };
+}
