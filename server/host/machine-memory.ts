@@ -1,9 +1,11 @@
 import { totalmem } from "node:os";
+import { cgroupMemoryLimit } from "./cgroup-memory.ts";
+
+let memoryBytes: number | undefined;
 
 /** Returns the memory that this process may use: the machine's total, or its container's limit if that is lower. */
 export function machineMemoryBytes(): number {
-  // Without a limit, `constrainedMemory` returns 0 or a value larger than the machine's memory.
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  return (memoryBytes ??= Math.min(totalmem(), cgroupMemoryLimit()));
 }
 
 /**

@@ -4,6 +4,7 @@ import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { after } from "../../timers/after.ts";
 import { hasMemoryLimit, machineMemoryBytes } from "../machine-memory.ts";
+import { fitHeapToMemory } from "./fit-heap.ts";
 import { setBufferTrigger } from "./major-collection.ts";
 import { gcKind } from "./major-marking.ts";
 import { collectNearLimit } from "./memory-pressure.ts";
@@ -51,6 +52,7 @@ const STREAMING_GAPS = 20;
  * command line, Node could not use the precompiled code of its own modules, and would compile them at every start.
  */
 export function tuneCollector(): void {
+  fitHeapToMemory();
   // Cached code is valid only under the flags that it was saved with. Save it before they change, so that it matches
   // the flags of the next start.
   flushCompileCache();
