@@ -1,5 +1,7 @@
 import { after } from "../../timers/after.ts";
+import { loadMallocTrim } from "../malloc-trim.ts";
 import { anonymousBytes } from "./anonymous-memory.ts";
+import { MAX_TRIMMED_BYTES } from "./memory-release.ts";
 
 const MIB = 1024 * 1024;
 /**
@@ -38,7 +40,10 @@ export class MemoryPressure {
   /** Checks whether a collection should run now. */
   isDue(usedBytes: number): boolean {
     this.#lowestUsedBytes = Math.min(this.#lowestUsedBytes, usedBytes);
-    const nextCollectionBytes = this.#lowestUsedBytes + (this.#limitBytes - this.#lowestUsedBytes) * STEP_SHARE;
+    // A count that includes mapped files can exceed the limit.
+    const remainingBytes =
+      this.#lowestUsedBytes < this.#limitBytes ? this.#limitBytes - this.#lowestUsedBytes : MIN_HEADROOM_BYTES;
+    const nextCollectionBytes = this.#lowestUsedBytes + remainingBytes * STEP_SHARE;
     if (usedBytes <= Math.max(this.#thresholdBytes, nextCollectionBytes)) return false;
     this.#lowestUsedBytes = usedBytes;
     return true;
@@ -52,11 +57,15 @@ export class MemoryPressure {
 /** Runs a major collection whenever the process nears a container's limit. Does nothing on a system without /proc. */
 export function collectNearLimit(limitBytes: number, gc: NodeJS.GCFunction): void {
   const pressure = new MemoryPressure(limitBytes);
+  let trim: (() => void) | undefined;
   const poll = (): void => {
     const usedBytes = anonymousBytes();
     if (usedBytes === undefined) return;
-    // Only this flavor returns the heap's empty pages to the kernel at once.
-    if (pressure.isDue(usedBytes)) gc({ type: "major", execution: "sync", flavor: "last-resort" });
+    if (pressure.isDue(usedBytes)) {
+      // Only this flavor returns the heap's empty pages to the kernel at once.
+      gc({ type: "major", execution: "sync", flavor: "last-resort" });
+      if (limitBytes <= MAX_TRIMMED_BYTES) (trim ??= loadMallocTrim())?.();
+    }
     after(pressure.pollMs(usedBytes), poll, { keepsAlive: false, isRough: true });
   };
   poll();

@@ -16,7 +16,7 @@ const MAX_INTERVAL_MS = 240_000;
  * A trim blocks the event loop for up to 0.3 ms for each MiB that it returns, and glibc cannot trim in parts. A process
  * with more memory outside V8 therefore keeps its freed blocks, and reuses them.
  */
-const MAX_TRIMMED_BYTES = 384 * 1024 * 1024;
+export const MAX_TRIMMED_BYTES = 384 * 1024 * 1024;
 
 /** What a `MemoryRelease` needs from the process. */
 export interface ReleaseHost {
