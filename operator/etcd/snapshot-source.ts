@@ -107,10 +107,9 @@ async function checkEndpoint(
   const versionOptions = peerUrl === undefined ? { peerUrl: "", version: "" } : { peerUrl };
   const sendRequest = withPeerTls(peerRequest, tls);
   try {
-    const [health, report] = await Promise.all([
-      memberHealth({ client, ...versionOptions, sendRequest }),
-      peerUrl === undefined ? undefined : fetchIdentity(peerUrl, sendRequest),
-    ]);
+    // This request comes first, because it makes a member that is full of connections keep room for this host.
+    const report = peerUrl === undefined ? undefined : await fetchIdentity(peerUrl, sendRequest);
+    const health = await memberHealth({ client, ...versionOptions, sendRequest });
     const isDamaged = report?.kind === "Identity" && (report.identity.damage ?? []).length > 0;
     return { endpoint, health, isDamaged };
   } finally {

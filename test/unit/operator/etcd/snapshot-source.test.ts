@@ -1,5 +1,7 @@
 import { createHash } from "node:crypto";
-import { expect, test } from "vitest";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { expect, onTestFinished, test } from "vitest";
 import { findSnapshotSources, readSnapshot, type SourcePreference } from "../../../../operator/etcd/snapshot-source.ts";
 import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
@@ -51,6 +53,19 @@ test("orders followers by Raft index, and puts the leader last unless it is pref
   const members = [{ id: 1n, raftIndex: 30n }, { id: 2n }, { id: 3n, raftIndex: 20n }];
   expect(ids(await findSources(members))).toEqual(["3", "2", "1"]);
   expect(ids(await findSources(members, "Leader"))).toEqual(["1", "3", "2"]);
+});
+
+test("asks the peer port first, because only that makes a full member keep room for a connection", async () => {
+  const order: string[] = [];
+  const peer = createServer((request, response) => {
+    setTimeout(() => response.end(String(order.push(request.url))), 100);
+  });
+  await once(peer.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => peer.close().closeAllConnections());
+  const status = () => (order.push("status"), { header: { clusterId: 9n, memberId: 1n }, leader: 1n });
+  const { endpoint } = await fakeEtcd({ maintenance: { status }, kv: { range: () => ({}) } });
+  await findSnapshotSources([{ endpoint, peerUrl: `http://127.0.0.1:${peer.address().port}` }], "Leader");
+  expect(order[0]).toBe("/kvorum/v1/identity");
 });
 
 test("falls back to the leader, and excludes learners and unhealthy members", async () => {
