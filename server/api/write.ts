@@ -3,7 +3,6 @@ import type { ResponseMessage } from "../apply/outcome.ts";
 import type { Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Node } from "../node/node.ts";
-import type { RequestContext } from "../replica/proposals.ts";
 import type { Command } from "../replica/command.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import { PutRequestSchema, TxnRequestSchema } from "../proto/gen/rpc_pb.js";
@@ -46,38 +45,16 @@ export async function writeAs<T extends ResponseMessage>(
   const { fault, response } = outcome;
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has a response");
-  const appliedContext = new AppliedWriteContext(context);
   try {
-    const resolved = node.resolve(response, appliedContext);
+    const resolved = node.resolve(response, context);
     const ready = (resolved instanceof Promise ? await resolved : resolved) as T;
-    const finalized = finalizeResponse(node, ready, appliedContext);
+    const finalized = finalizeResponse(node, ready, context);
     return finalized instanceof Promise ? await finalized : finalized;
   } catch (error) {
     // A canceled call has no client left to tell.
     if (!(error instanceof DomainError) || error.fault === "canceled" || outcome.changes.length === 0) throw error;
     const applied = `(the write was applied, at revision ${String(outcome.revision)})`;
     throw new DomainError(error.fault, { cause: error, detail: `${error.detail ?? ""} ${applied}`.trimStart() });
-  }
-}
-
-/**
- * The request context of a write that has already been applied. Its response must be delivered, so the response is
- * built without waiting for the memory budget.
- */
-class AppliedWriteContext implements RequestContext {
-  readonly isWriteApplied = true;
-  readonly #context: RequestContext;
-
-  constructor(context: RequestContext) {
-    this.#context = context;
-  }
-
-  get isCancelled(): boolean {
-    return this.#context.isCancelled;
-  }
-
-  get consumer(): RequestContext["consumer"] {
-    return this.#context.consumer;
   }
 }
 

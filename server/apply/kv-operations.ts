@@ -12,7 +12,7 @@ import type {
   ResponseHeader,
 } from "../proto/gen/rpc_pb.js";
 import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
-import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import { TINY_BYTES } from "../memory/client-limits.ts";
 import { fetchRecords, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
 import { keyRange } from "../mvcc/key-range.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
@@ -80,6 +80,8 @@ function* putResponseWithPrevious(
   records: RecordCache,
   previous: KeyVersion,
 ): Fetching<PutResponse> {
+  // The record is copied when the response is encoded.
+  if (previous.rowBytes > TINY_BYTES) yield 2 * previous.rowBytes;
   const [record] = yield* fetchRecords(records, [previous]);
   return { ...putResponse(header), prevKv: decodeRecord(must(record)) };
 }
@@ -106,7 +108,7 @@ function* deletionResponseWithPrevious(
   deleted: readonly KeyVersion[],
 ): Fetching<DeleteRangeResponse> {
   const bytes = recordBytes(deleted);
-  if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
+  if (bytes > TINY_BYTES) yield bytes;
   return new DeleteWireResponse(header, yield* fetchRecords(records, deleted));
 }
 

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
 import type { ResponseConsumer } from "../memory/response-consumer.ts";
-import { STREAM_BYTES } from "../memory/limits.ts";
+import { STREAM_BYTES } from "../memory/client-limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
 import { formatRemoteAddress } from "../ports/guard-socket.ts";
 import type { CallContext, CallOrigin } from "../rpc/service.ts";
@@ -33,11 +33,6 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   readonly connection: Socket;
   readonly memory: CallAccount;
   /**
-   * Whether the connection has a backlog of unsent responses. Always false, because an HTTP/1.1 connection carries one
-   * response at a time.
-   */
-  readonly hasSendBacklog = false;
-  /**
    * The number of copies of a response that the gateway keeps in memory: the JSON string and its bytes. Memory for the
    * key-value records and for the protobuf encoding is reserved separately.
    */
@@ -47,16 +42,14 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   readonly #onFinished: (() => void)[] = [];
   #isCancelled = false;
   #isFinished = false;
-  readonly #disconnect: () => void;
 
-  constructor(headers: IncomingHttpHeaders, socket: Socket, memory: CallAccount, disconnect: () => void) {
+  constructor(headers: IncomingHttpHeaders, socket: Socket, memory: CallAccount) {
     this.memory = memory;
     memory.chargeStanding(STREAM_BYTES);
     this.#headers = headers;
     this.host = socket.remoteAddress ?? "";
     this.remote = formatRemoteAddress(socket);
     this.connection = socket;
-    this.#disconnect = disconnect;
   }
 
   get consumer(): ResponseConsumer {
@@ -76,10 +69,6 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   onFinished(run: () => void): void {
     if (this.#isFinished) run();
     else this.#onFinished.push(run);
-  }
-
-  abort(): void {
-    this.#disconnect();
   }
 
   /** Finishes the call after the client has received its response or has disconnected. */

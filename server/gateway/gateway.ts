@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { CallAccount } from "../memory/call-account.ts";
+import type { OutgoingStream } from "../memory/transport.ts";
 import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -48,7 +49,9 @@ export class Gateway {
     if (!method) return sendStatus(response, NOT_FOUND);
     if (request.method !== "POST") return sendStatus(response, WRONG_METHOD, 501);
     const memory = this.#openAccount(request);
-    const call = new GatewayCall(request.headers, request.socket, memory, () => void response.destroy());
+    // Only a response over HTTP/2 has flow control of its own.
+    if ("blockedBytes" in response) memory.output = response as ServerResponse & OutgoingStream;
+    const call = new GatewayCall(request.headers, request.socket, memory);
     const discardBody = (): void => this.#discardRemainingBody(request);
     response.once("close", () => {
       if (!response.writableFinished) call.cancel();
@@ -87,7 +90,7 @@ export class Gateway {
       return;
     }
     const memory = this.#openAccount(request);
-    const call = new GatewayCall(webSocketCallHeaders(request), request.socket, memory, () => void socket.destroy());
+    const call = new GatewayCall(webSocketCallHeaders(request), request.socket, memory);
     this.#options.guard.run({ name: `WebSocket ${method.path}`, fail: () => connection.close() }, () =>
       this.#serveWebSocket(method, connection, request.socket, call),
     );

@@ -58,7 +58,6 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     const text = await firstText(exchange.requests);
     const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.charge(bytes));
     [record.request, record.requestBytes] = [request, text.length];
-    await memory.reserveForHandler(method);
     const response = await memory.runHandler(() => method.handle(request, call));
     // Await only if the call has to wait for memory. Otherwise another call could check the memory budget before this
     // response is counted in it.
@@ -67,8 +66,8 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     requireOpen(memory);
     const bytes = method.encode(response);
     [record.response, record.responseBytes] = [response, bytes.length];
-    memory.onEncoded(method, bytes.length);
-    memory.reserve(bytes.length * call.copies);
+    // The protobuf stays in memory until it is converted.
+    memory.onEncoded(method, bytes.length * (call.copies + 1));
     return encodedResponseToJson(method, bytes, call);
   });
 }

@@ -1,4 +1,4 @@
-import type { CallMemory } from "../memory/call-memory.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { JsonSplitter } from "./json-splitter.ts";
 
@@ -27,7 +27,7 @@ const STRING_OVERHEAD_BYTES = 64;
 export async function* splitJsonStream(
   pieces: AsyncIterable<string>,
   maxMessageBytes: number,
-  memory: CallMemory,
+  memory: CallAccount,
 ): AsyncGenerator<string> {
   const splitter = new JsonSplitter(JSON_EXPANSION_FACTOR * maxMessageBytes);
   let chargedBytes = 0;

@@ -4,6 +4,7 @@ import { messageOf } from "../base/message-of.ts";
 import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
 import type { CallAccount } from "../memory/call-account.ts";
+import type { OutgoingStream } from "../memory/transport.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext, CallOrigin } from "../rpc/service.ts";
@@ -16,12 +17,6 @@ import type { HandledStream } from "./request-handler.ts";
 
 /** The metadata key under which etcd clients send their API version with every call. */
 const CLIENT_VERSION_KEY = "client-api-version";
-
-/**
- * A connection with more unsent response bytes than this is behind (see `hasSendBacklog`). Even its small responses then
- * count toward the server's memory budget for responses.
- */
-const MAX_BACKLOG_BYTES = 256 * 1024;
 
 const DEADLINE_EXCEEDED_STATUS: Status = { code: Code.DEADLINE_EXCEEDED, message: "context deadline exceeded" };
 
@@ -37,7 +32,7 @@ export interface IncomingCall {
  * The base class of unary and streaming calls. It handles the caller's identity, the deadline, cancellation and the
  * final status.
  */
-export abstract class GrpcCall implements CallContext, ResponseConsumer {
+export abstract class GrpcCall implements CallContext, ResponseConsumer, OutgoingStream {
   /** The number of copies of a response that this transport keeps in memory at a time. */
   readonly copies = 1;
   /** Tracks the memory that this call uses, which counts toward the server's memory limits for clients. */
@@ -64,6 +59,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
 
   constructor({ caller, stream, headers, timeoutMs }: IncomingCall) {
     this.memory = caller.session.openCall();
+    this.memory.output = this;
     this.caller = caller;
     this.stream = stream;
     this.#headers = headers;
@@ -105,9 +101,8 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer {
     return this.caller;
   }
 
-  /** Whether the connection has a large backlog of unsent responses. */
-  get hasSendBacklog(): boolean {
-    return this.caller.session.queuedBytes > MAX_BACKLOG_BYTES;
+  get blockedBytes(): number {
+    return this.stream.blockedBytes;
   }
 
   onFinished(run: () => void): void {

@@ -7,7 +7,7 @@ import type { Streams } from "../http2/streams.ts";
 import { CallAccount } from "../memory/call-account.ts";
 import type { ClientMemory } from "../memory/client-memory.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
-import { TINY_REQUEST_BYTES } from "../memory/limits.ts";
+import { TINY_BYTES } from "../memory/client-limits.ts";
 import { inputScheduler, outputScheduler } from "../scheduling/connection-schedulers.ts";
 import type { ScheduledConnection } from "../scheduling/input-scheduler.ts";
 import { CONNECTION_INPUT_MS, NEW_CONNECTION_TURNS } from "../scheduling/limits.ts";
@@ -29,7 +29,7 @@ const LINGER_MS = 1000;
 const LAST_RESPONSE_TIMEOUT_MS = 30_000;
 
 /** The stream window of a connection whose requests must wait for memory. Tiny requests still fit. */
-const THROTTLED_WINDOW_BYTES = PREFIX_BYTES + TINY_REQUEST_BYTES;
+const THROTTLED_WINDOW_BYTES = PREFIX_BYTES + TINY_BYTES;
 /** The factor by which the windows of a connection with large requests grow, so that distance does not slow it. */
 const WIDE_WINDOW_FACTOR = 4;
 
@@ -88,7 +88,6 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
       this.flushSoon();
       return this.#connection.ping();
     };
-    this.streams.sender.maxCountedBytes = accounts.memory.maxBytesCountedPerResponse;
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
     // The flush is deferred, because a client that reads quickly would otherwise keep this event-loop iteration from
     // ending.
@@ -104,11 +103,6 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
     return this.#turns < NEW_CONNECTION_TURNS && !this.#isDisconnected;
   }
 
-  /** The response bytes that are waiting to be sent to the client. */
-  get queuedBytes(): number {
-    return this.streams.sender.queuedBytes;
-  }
-
   /** Opens an account that tracks one request's memory as part of the connection's total. */
   openCall(): CallAccount {
     return new CallAccount(this.#memory, this.#account);
@@ -119,7 +113,7 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
    * this after writing to `streams`.
    */
   flushSoon(isUrgent = false): void {
-    if (this.streams.sender.queueMemoryBytes > this.#account.unsentBytes) this.#updateAccount();
+    if (this.streams.sender.queueMemoryBytes > this.#account.bufferedBytes) this.#updateAccount();
     if (isUrgent ? this.#scheduledFlush === "urgent" : this.#scheduledFlush !== undefined) return;
     this.#scheduledFlush = isUrgent ? "urgent" : "ordinary";
     outputScheduler.add(this, isUrgent);
@@ -200,9 +194,9 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
    */
   #updateWindows(): void {
     if (this.#connection.isFinished) return;
-    const { requests } = this.#memory;
-    const isThrottled = this.#isThrottled ? requests.isBusy : requests.holdsBack(this.#account);
-    if (!isThrottled && requests.grantWideWindows(this.#account)) this.#connection.widenWindows(WIDE_WINDOW_FACTOR);
+    const { uploads } = this.#memory;
+    const isThrottled = this.#isThrottled ? uploads.isBusy : uploads.holdsBack(this.#account);
+    if (!isThrottled && uploads.grantWideWindows(this.#account)) this.#connection.widenWindows(WIDE_WINDOW_FACTOR);
     else if (isThrottled !== this.#isThrottled)
       this.streams.announceWindow(isThrottled ? THROTTLED_WINDOW_BYTES : this.streams.fullWindowBytes);
     this.#isThrottled = isThrottled;
@@ -265,7 +259,7 @@ export class Http2Session<Owner> implements ScheduledConnection, WritingConnecti
   #updateAccount(): void {
     const { socket } = this;
     const socketBufferedBytes = socket.writableNeedDrain
-      ? Math.max(this.#account.unsentBytes, socket.writableLength)
+      ? Math.max(this.#account.bufferedBytes, socket.writableLength)
       : 0;
     this.#account.setBuffered(
       Math.max(socketBufferedBytes, this.streams.sender.queueMemoryBytes),

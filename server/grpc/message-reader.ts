@@ -1,3 +1,4 @@
+import { must } from "../base/assert.ts";
 import { concatBytes } from "../base/bytes.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 
@@ -33,6 +34,20 @@ export class MessageReader {
   }
 
   /**
+   * Moves the incomplete message into a buffer of its whole size. Its later parts are then copied as they arrive, so
+   * they die young, and the message never exists twice.
+   */
+  allocate(): void {
+    const bytes = this.partialMessageBytes;
+    if (bytes === undefined) return;
+    const { buffer, byteOffset } = Buffer.allocUnsafeSlow(bytes);
+    const [whole, parts] = [new Uint8Array(buffer, byteOffset, 0), this.#parts.splice(0)];
+    this.#parts.push(whole);
+    this.#spareBytes = bytes;
+    for (const part of parts) this.#appendCopy(part);
+  }
+
+  /**
    * Calls `onMessage` for each message that `data` completes. Throws an `RpcError` as soon as a prefix announces an
    * oversized message.
    */
@@ -42,7 +57,7 @@ export class MessageReader {
       this.#bufferPart(data);
       const needed = this.#neededBytes();
       if (this.#bufferedBytes < needed) return;
-      bytes = concatBytes(this.#parts);
+      bytes = this.#parts.length === 1 ? must(this.#parts[0]) : concatBytes(this.#parts);
       this.#parts.length = 0;
       this.#bufferedBytes = 0;
       this.#spareBytes = 0;
@@ -59,7 +74,7 @@ export class MessageReader {
   }
 
   #bufferPart(part: Uint8Array): void {
-    if (part.length < MIN_VIEW_BYTES) this.#appendCopy(part);
+    if (part.length < MIN_VIEW_BYTES || part.length <= this.#spareBytes) this.#appendCopy(part);
     else {
       this.#parts.push(part);
       this.#spareBytes = 0;

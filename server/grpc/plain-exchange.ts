@@ -4,9 +4,9 @@ import { Readable, Writable } from "node:stream";
 import { ErrorCode } from "../http2/error-code.ts";
 import { headerField, type HeaderField } from "../http2/header-field.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
-import { MAX_UNDECLARED_BYTES, STREAM_BYTES, UNDECLARED_REQUEST_BYTES } from "../memory/limits.ts";
+import { MAX_UNDECLARED_BYTES, STREAM_BYTES, UNDECLARED_REQUEST_BYTES } from "../memory/client-limits.ts";
 import type { CallAccount } from "../memory/call-account.ts";
-import type { IncomingRequest } from "../memory/request-reservation.ts";
+import type { IncomingRequest, OutgoingStream } from "../memory/transport.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
 /** The unsent response bytes at which backpressure is applied to the writer. */
@@ -87,9 +87,9 @@ class PlainRequest extends Readable implements IncomingRequest {
   onData(bytes: Uint8Array, isEnd: boolean, hasResponded: boolean): void {
     this.#receivedBytes += bytes.length;
     if (hasResponded) this.#stopReserving();
-    else if (isEnd) this.#memory.holdRequest(this.#receivedBytes, this);
+    else if (isEnd) this.#memory.request.withdraw();
     else if (this.#declaredBytes !== undefined || this.#receivedBytes > MAX_UNDECLARED_BYTES)
-      this.#memory.reserveRequest(this.#declaredBytes ?? UNDECLARED_REQUEST_BYTES, this);
+      this.#memory.beginUpload(this.#declaredBytes ?? UNDECLARED_REQUEST_BYTES, this);
     this.#unreadBytes += bytes.length;
     this.#memory.charge(bytes.length);
     if (bytes.length > 0) this.push(bytes);
@@ -102,7 +102,7 @@ class PlainRequest extends Readable implements IncomingRequest {
     this.#unacknowledgedBytes += this.#unreadBytes;
     this.#memory.charge(-this.#unreadBytes);
     this.#unreadBytes = 0;
-    if (!this.#memory.isWaitingForRequest) this.onAdmitted();
+    if (!this.#memory.isUploadWaiting) this.onAdmitted();
   }
 
   get isIncomplete(): boolean {
@@ -126,7 +126,7 @@ class PlainRequest extends Readable implements IncomingRequest {
   }
 
   #stopReserving(): void {
-    this.#memory.releaseRequest();
+    this.#memory.releaseShares();
     if (this.#unacknowledgedBytes > 0) this.onAdmitted();
   }
 }
@@ -147,7 +147,7 @@ function toHttp1Headers({ fields }: RequestHeaders): IncomingHttpHeaders {
 }
 
 /** The subset of ServerResponse that the handlers use. */
-class PlainResponse extends Writable {
+class PlainResponse extends Writable implements OutgoingStream {
   statusCode = 200;
   headersSent = false;
   readonly #session: HandledSession;
@@ -162,6 +162,14 @@ class PlainResponse extends Writable {
     this.#session = session;
     this.#stream = stream;
     this.#hasNoBody = hasNoBody;
+  }
+
+  get blockedBytes(): number {
+    return this.#stream.blockedBytes;
+  }
+
+  abort(): void {
+    this.destroy();
   }
 
   setHeader(name: string, value: HeaderValue): this {

@@ -1,4 +1,4 @@
-import type { CallMemory } from "../memory/call-memory.ts";
+import type { CallAccount } from "../memory/call-account.ts";
 import { messageOf } from "../base/message-of.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { Code, RpcError } from "../rpc/status.ts";
@@ -8,7 +8,7 @@ import { declaredLength, decompress } from "./decompress.ts";
 /** The receiver of a call's request messages. */
 export interface MessageEvents {
   /** Tracks the call's memory usage. The bytes of the body are counted there until their messages are delivered. */
-  readonly memory: Pick<CallMemory, "charge">;
+  readonly memory: Pick<CallAccount, "charge">;
   readonly onMessage: (message: Uint8Array) => void;
   /** Called before a message is decompressed to about `bytes`. Returns a promise if that must wait for memory. */
   readonly beforeDecompressing?: (bytes: number) => Promise<void> | undefined;
@@ -58,6 +58,11 @@ export class RequestMessages {
   /** The size of the message that is arriving, with its prefix. Undefined if that is not known. */
   get partialMessageBytes(): number | undefined {
     return this.#hasFramingError ? undefined : this.#reader.partialMessageBytes;
+  }
+
+  /** Allocates the whole message that is arriving. */
+  allocate(): void {
+    if (!this.#hasFramingError) this.#reader.allocate();
   }
 
   /**

@@ -1,5 +1,5 @@
 import { Fifo } from "../base/fifo.ts";
-import { STREAM_BYTES } from "../memory/limits.ts";
+import { STREAM_BYTES } from "../memory/client-limits.ts";
 import { requestBytes, type BoundMethod, type StreamCall } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type IncomingCall, GrpcCall } from "./grpc-call.ts";

@@ -1,6 +1,6 @@
 import { ErrorCode } from "../http2/error-code.ts";
-import { UNARY_CALL_BYTES } from "../memory/limits.ts";
-import type { IncomingRequest } from "../memory/request-reservation.ts";
+import { UNARY_CALL_BYTES } from "../memory/client-limits.ts";
+import type { IncomingRequest } from "../memory/transport.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { CallRecord } from "../rpc/call-record.ts";
 import { requestBytes, type BoundMethod, type PendingDecode } from "../rpc/service.ts";
@@ -33,7 +33,6 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
   /** The size of a request that arrives in parts, with its prefix, and how much of it has arrived. */
   #messageBytes: number | undefined;
   #receivedBytes = 0;
-  #resumeExpansion: (() => void) | undefined;
   #hasRequest = false;
 
   constructor(incomingCall: IncomingCall, method: UnaryMethod) {
@@ -61,7 +60,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
   }
 
   onAdmitted(): void {
-    if (this.#resumeExpansion) return this.#resumeExpansion();
+    this.#messages?.allocate();
     this.caller.session.streams.markConsumed(this.stream, this.#messageBytes ?? 0);
     this.caller.session.flushSoon();
   }
@@ -76,7 +75,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
     this.#messages ??= new RequestMessages(this.metadata("grpc-encoding"), this.caller.options.maxReceiveBytes, {
       memory: this.memory,
       onMessage: (message) => this.#handle(message),
-      beforeDecompressing: (length) => this.#reserveExpansion(length),
+      beforeDecompressing: (length) => this.memory.reserveRequest(this.#receivedBytes + length, this),
       onEnd: (error) => {
         if (!this.#hasRequest) this.fail(error ?? new RpcError(Code.INTERNAL, "EOF"));
       },
@@ -84,24 +83,21 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
     this.#receivedBytes += bytes.length;
     this.#messages.push(bytes, isEnd);
     const { partialMessageBytes } = this.#messages;
-    if (partialMessageBytes === undefined) this.memory.holdRequest(this.#receivedBytes - PREFIX_BYTES, this);
-    else if (this.#messageBytes === undefined && !this.#hasRequest) {
-      this.#messageBytes = partialMessageBytes;
-      if (this.memory.reserveRequest(partialMessageBytes - PREFIX_BYTES, this)) this.onAdmitted();
-    }
+    if (partialMessageBytes === undefined || this.#messageBytes !== undefined || this.#hasRequest) return;
+    this.#messageBytes = partialMessageBytes;
+    if (this.memory.beginUpload(partialMessageBytes - PREFIX_BYTES, this)) this.onAdmitted();
   }
 
   #handle(bytes: Uint8Array): void {
     if (this.#hasRequest) return;
     this.#hasRequest = true;
     this.dropInput();
-    this.memory.holdRequest(bytes.length, this);
     const { decodeInSlices } = this.method;
     if (decodeInSlices && bytes.length >= LARGE_MESSAGE_BYTES) return void this.#handleInSlices(bytes, decodeInSlices);
     const request = this.decode(bytes);
     if (request === undefined) return;
     const size = bytes.length <= UNSCANNED_REQUEST_BYTES ? 0 : requestBytes(this.method, bytes);
-    const wait = this.#reserveExpansion(size - bytes.length);
+    const wait = this.memory.reserveRequest(size, this);
     if (wait) return void this.#decodeAgainAfter(wait, bytes, size);
     if (size > UNCHARGED_REQUEST_BYTES) this.memory.charge(size);
     this.#startHandler(request, bytes.length);
@@ -127,7 +123,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
     try {
       const { decodedBytes, slices } = decode(bytes);
       this.memory.charge(bytes.length);
-      await this.#reserveExpansion(decodedBytes - bytes.length);
+      await this.memory.reserveRequest(decodedBytes, this);
       this.memory.charge(decodedBytes - bytes.length);
       while (step?.done !== true) {
         await requestWork.next();
@@ -140,18 +136,6 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
     this.#startHandler(step.value, bytes.length);
   }
 
-  /** Returns a promise if the request must wait before it grows by `bytes`. It also resolves when the call finishes. */
-  #reserveExpansion(bytes: number): Promise<void> | undefined {
-    return this.memory.reserveExpansion(bytes, this) ? undefined : this.#waitForExpansion();
-  }
-
-  #waitForExpansion(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#resumeExpansion = resolve;
-      this.onFinished(resolve);
-    });
-  }
-
   #startHandler(request: unknown, wireBytes: number): void {
     this.record = new CallRecord(this.caller.remote);
     this.record.request = request;
@@ -161,8 +145,6 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
 
   async #runHandler(request: unknown): Promise<void> {
     try {
-      const handlerReservation = this.memory.reserveForHandler(this.method);
-      if (handlerReservation) await handlerReservation;
       this.memory.beginHandling();
       const result = this.method.handle(request, this);
       const response: unknown = result instanceof Promise ? await result : result;

@@ -202,7 +202,7 @@ export class Connection<Owner> {
    * output.
    */
   takeOutput(): readonly Uint8Array[] {
-    if (this.streams.sender.queuedBytes > 0) this.#pingAcks.release();
+    if (this.streams.sender.queueMemoryBytes > 0) this.#pingAcks.release();
     else this.#pingAcks.beforeWrite();
     this.streams.sender.pump();
     return this.#output.take();
@@ -487,7 +487,7 @@ export class Connection<Owner> {
     }
     const { size, activityCount, sender } = this.streams;
     const isExcessive = this.#pingEnforcer.recordPing(this.#nowMs, size > 0, activityCount);
-    this.#pingAcks.add(pingData, size > 0 && sender.queuedBytes === 0 && !isExcessive);
+    this.#pingAcks.add(pingData, size > 0 && sender.queueMemoryBytes === 0 && !isExcessive);
     if (isExcessive) throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, "too_many_pings");
   }
 

@@ -30,15 +30,8 @@ export class DataSender<Owner> {
   window = DEFAULT_WINDOW_BYTES;
   /** The number of response header blocks and body pieces written so far, without trailers. It measures activity. */
   frameCount = 0;
-  /** The unsent bytes queued on all streams. */
-  queuedBytes = 0;
   /** The estimated memory that the queued parts of all streams use. */
   queueMemoryBytes = 0;
-  /**
-   * An upper limit on what one stream adds to `queueMemoryBytes`. A stream queues at most one large message, which may
-   * have many parts. Set this before sending anything.
-   */
-  maxCountedBytes = Infinity;
   readonly #output: Output;
   readonly #encoder: HeaderEncoder;
   readonly #onSent: (stream: Stream<Owner>) => void;
@@ -88,7 +81,6 @@ export class DataSender<Owner> {
 
   #onQueued(stream: Stream<Owner>, partCount: number, bytes: number): void {
     stream.queuedBytes += bytes;
-    this.queuedBytes += bytes;
     this.#addQueueMemory(stream, bytes + partCount * PART_OVERHEAD_BYTES);
     this.#enqueueIfReady(stream);
   }
@@ -112,7 +104,6 @@ export class DataSender<Owner> {
 
   /** Discards a stream's unsent data. */
   drop(stream: Stream<Owner>): void {
-    this.queuedBytes -= stream.queuedBytes;
     this.#addQueueMemory(stream, 0 - stream.queueMemoryBytes);
     stream.firstPartOffset = 0;
     stream.queuedParts = undefined;
@@ -158,7 +149,6 @@ export class DataSender<Owner> {
       const length = Math.min(part.length - stream.firstPartOffset, availableBytes);
       this.#write(stream, part.subarray(stream.firstPartOffset, stream.firstPartOffset + length));
       stream.queuedBytes -= length;
-      this.queuedBytes -= length;
       availableBytes -= length;
       stream.firstPartOffset += length;
       if (stream.firstPartOffset < part.length) break;
@@ -186,9 +176,8 @@ export class DataSender<Owner> {
   }
 
   #addQueueMemory(stream: Stream<Owner>, bytes: number): void {
-    const countedBytes = Math.min(stream.queueMemoryBytes, this.maxCountedBytes);
     stream.queueMemoryBytes += bytes;
-    this.queueMemoryBytes += Math.min(stream.queueMemoryBytes, this.maxCountedBytes) - countedBytes;
+    this.queueMemoryBytes += bytes;
   }
 
   #enqueueIfReady(stream: Stream<Owner>): void {

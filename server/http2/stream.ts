@@ -32,6 +32,11 @@ export class Stream<Owner> {
   /** The trailers to send after the queued data, or undefined if none are pending. */
   trailers: readonly HeaderField[] | undefined;
 
+  /** The unsent bytes, if the stream's own window holds them back. Otherwise 0. */
+  get blockedBytes(): number {
+    return this.sendWindow > 0 ? 0 : this.queuedBytes;
+  }
+
   constructor(id: number, sendWindow: number, receiveWindow: number) {
     this.id = id;
     this.sendWindow = sendWindow;

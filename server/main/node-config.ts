@@ -1,7 +1,8 @@
 import type { Config } from "../config/config.ts";
 import { MIN_RECORDS_TO_SAVE_INDEX } from "../data-dir/store/saved-index.ts";
 import { hasMemoryLimit } from "../host/machine-memory.ts";
-import { LOG_TRIM_BYTES, memoryLimits, storeLimits } from "../memory/limits.ts";
+import { clientLimits } from "../memory/client-limits.ts";
+import { LOG_TRIM_BYTES, storeLimits } from "../memory/limits.ts";
 import type { NodeConfig } from "../node/node-options.ts";
 import { flushLimits } from "../replica/store/flush-limits.ts";
 import { budgetedMemoryBytes } from "./budgeted-memory.ts";
@@ -14,8 +15,8 @@ const DEFAULT_TOKEN_TTL_SECONDS = 300;
 /** Derives the node's settings from the server configuration. */
 export function nodeConfig(config: Config): NodeConfig {
   const memoryBytes = budgetedMemoryBytes(config.ioThreads);
-  const { responseBudgetBytes, maxResponseBytes } = memoryLimits(memoryBytes);
-  const { logBytes, valueCacheBytes, dataMemoryBytes, maxBufferedBytes } = storeLimits(memoryBytes, hasMemoryLimit());
+  const limits = storeLimits(memoryBytes, hasMemoryLimit());
+  const { logBytes, valueCacheBytes, dataMemoryBytes, maxBufferedBytes, heldEventBytes } = limits;
   return {
     name: config.name,
     advertiseClientUrls: config.advertiseClientUrls.map((url) => url.text),
@@ -57,8 +58,8 @@ export function nodeConfig(config: Config): NodeConfig {
     valueCacheBytes: config.valueCacheBytes || valueCacheBytes,
     dataMemoryBytes,
     flushLimits: { ...flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit), maxBufferedBytes },
-    responseBudgetBytes,
-    maxResponseBytes,
+    rateWaitBytes: clientLimits(memoryBytes, 0, 0).responseBytes,
+    heldEventBytes,
     savedIndexRecords: MIN_RECORDS_TO_SAVE_INDEX,
     simpleTokenTtlMs: (config.authTokenTtlSeconds || DEFAULT_TOKEN_TTL_SECONDS) * 1000,
   };

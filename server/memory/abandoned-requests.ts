@@ -1,28 +1,30 @@
+import { fitsThreshold } from "../base/fits-threshold.ts";
+import type { Share } from "./share.ts";
+
 /**
- * Tracks the memory of abandoned requests by client host. A request is abandoned if the client has canceled it while
- * its handler is still waiting, for example for a leader or for the password hasher. Such a request belongs to no
- * connection, so closing a connection would not free it. Instead, the member rejects new requests from a host that has
- * abandoned too many.
+ * The memory of requests that their clients have canceled while their handlers still wait, as for a leader. Closing a
+ * connection would not free it, so the member refuses new calls of a host that has left too much.
  */
 export class AbandonedRequests {
-  readonly #maxBytes: number;
+  bytes = 0;
+  readonly #responses: Share;
   readonly #byHost = new Map<string, number>();
-  #bytes = 0;
 
-  constructor(maxBytes: number) {
-    this.#maxBytes = maxBytes;
+  /** One host may leave as much as the share for responses holds. */
+  constructor(responses: Share) {
+    this.#responses = responses;
   }
 
   /** Adds to a host's abandoned bytes. `bytes` is negative when a handler has finished. */
   add(host: string, bytes: number): void {
-    this.#bytes += bytes;
+    this.bytes += bytes;
     const hostBytes = (this.#byHost.get(host) ?? 0) + bytes;
     if (hostBytes > 0) this.#byHost.set(host, hostBytes);
     else this.#byHost.delete(host);
   }
 
-  /** Checks whether the total exceeds the limit, and this host uses at least an equal share of the limit. */
   isOverLimit(host: string): boolean {
-    return this.#bytes > this.#maxBytes && (this.#byHost.get(host) ?? 0) >= this.#maxBytes / this.#byHost.size;
+    const hostBytes = this.bytes > 0 ? this.#byHost.get(host) : undefined;
+    return hostBytes !== undefined && !fitsThreshold(2 * this.#responses.capacityBytes - this.bytes, hostBytes, 0);
   }
 }

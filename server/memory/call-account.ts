@@ -1,10 +1,10 @@
-import { assert } from "../base/assert.ts";
 import { DomainError } from "../base/domain-error.ts";
-import type { CallMemory } from "./call-memory.ts";
-import type { ClientMemory, WaitingCall } from "./client-memory.ts";
+import { HEAP_FACTOR, SMALL_BYTES, TINY_BYTES } from "./client-limits.ts";
+import type { ClientMemory } from "./client-memory.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
-import { HEAP_FACTOR, SMALL_RESPONSE_BYTES, TINY_REQUEST_BYTES } from "./limits.ts";
-import { type IncomingRequest, RequestReservation } from "./request-reservation.ts";
+import { Reservation } from "./reservation.ts";
+import type { IncomingRequest, OutgoingStream } from "./transport.ts";
+import type { Upload } from "./uploads.ts";
 
 /** An RPC method. All calls of a method pass the same object. */
 interface Method {
@@ -12,172 +12,136 @@ interface Method {
   readonly name: string;
 }
 
-/**
- * The largest response of each method so far, if it was not a small one. It serves as the estimate for the method's
- * next response, because the size of a response is known only after encoding.
- */
+/** The largest response of each method so far. Outside the KV service, the size of the next is known only once it is encoded. */
 const largestResponses = new WeakMap<Method, number>();
 
-/**
- * The methods whose responses never wait for memory. If such a call timed out during the wait, its client would hold a
- * lock without knowing it.
- */
+/** If such a call timed out while its response waited for memory, its client would hold a lock without knowing it. */
 const LOCK_GRANTING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
 
 /**
- * Tracks the memory of one call, and adds it to the account of the call's connection. The transport closes this account
- * when the call finishes.
+ * The memory of one call. The transport closes the account when the call finishes.
  *
- * There are two totals. Charged bytes are already allocated, and count against the limits on client memory. Reserved
- * bytes are set aside for a response that has not reached the transport yet, and count against the budget for
- * responses. A call waits if that budget has no space for its response.
+ * A call reserves its request or its watch events first, and its response second. It never waits for the former while
+ * it holds the latter, so the shares cannot deadlock.
  */
-export class CallAccount implements CallMemory {
-  readonly #clientMemory: ClientMemory;
-  readonly #connection: ConnectionAccount;
-  #chargedBytes = 0;
-  /** The part of the charged bytes that is released when the response is encoded. */
-  #unencodedBytes = 0;
-  /** The part of the charged bytes that a stream has queued for later responses. */
-  #backlogBytes = 0;
+export class CallAccount {
+  readonly connection: ConnectionAccount;
+  chargedBytes = 0;
+  output: OutgoingStream | undefined;
+  /** The request that has, or waits for, a part of the share for requests. */
+  input: IncomingRequest | undefined;
+  readonly #memory: ClientMemory;
   #standingBytes = 0;
-  #reservedBytes = 0;
-  /** The reservations for the request as it was sent, and for what it grows to when it is decompressed and decoded. */
-  #request: RequestReservation | undefined;
-  #expansion: RequestReservation | undefined;
-  #waiter: WaitingCall | undefined;
+  #promisedBytes = 0;
+  #upload: Upload | undefined;
+  #request: Reservation | undefined;
+  #events: Reservation | undefined;
+  #response: Reservation | undefined;
   #isClosed = false;
   #isHandlerRunning = false;
-  /** The bytes that were still charged when the call finished, if its handler was still running at that time. */
-  #abandonedBytes = 0;
 
   constructor(memory: ClientMemory, connection: ConnectionAccount) {
-    this.#clientMemory = memory;
-    this.#connection = connection;
+    this.#memory = memory;
+    this.connection = connection;
   }
 
+  /** Whether the call has finished or its connection was closed. If so, the service should build no response. */
   get isClosed(): boolean {
-    return this.#isClosed || this.#connection.isClosed;
+    return this.#isClosed || this.connection.isClosed;
   }
 
-  get chargedBytes(): number {
-    return this.#chargedBytes;
+  get request(): Reservation {
+    return (this.#request ??= new Reservation(this, this.connection.requests));
   }
 
-  get reservedBytes(): number {
-    return this.#reservedBytes;
+  /** The watch events that wait for this call's client. */
+  get events(): Reservation {
+    return (this.#events ??= new Reservation(this, this.connection.events));
   }
 
-  get isWaitingForRequest(): boolean {
-    return this.#request?.state === "waiting";
+  get response(): Reservation {
+    return (this.#response ??= new Reservation(this, this.connection.responses));
   }
 
+  /** Whether the response of any call waits for memory. */
+  get areResponsesWaiting(): boolean {
+    return this.#memory.responses.isContended;
+  }
+
+  get isUploadWaiting(): boolean {
+    return this.#upload !== undefined && this.request.isWaiting;
+  }
+
+  /** Counts input that is already allocated. A negative number releases it. */
   charge(bytes: number): void {
-    if (this.#isClosed) return;
-    this.#chargedBytes += bytes;
-    this.#connection.add(bytes, 0);
+    this.#setInput(this.chargedBytes + bytes, this.#promisedBytes);
   }
 
+  /** Counts the call as at least this much input, because its client may send that much without a reservation. */
+  promise(bytes: number): void {
+    this.#setInput(this.chargedBytes, bytes);
+  }
+
+  /** Like `charge`, for memory that stays while the client is idle, such as a watcher's. */
   chargeStanding(bytes: number): void {
     if (this.#isClosed) return;
-    const countedBytes = HEAP_FACTOR * bytes;
-    this.#chargedBytes += countedBytes;
-    this.#standingBytes += countedBytes;
-    this.#connection.add(countedBytes, 0, countedBytes);
+    this.#standingBytes += HEAP_FACTOR * bytes;
+    this.connection.chargeStanding(HEAP_FACTOR * bytes);
   }
 
   /** Reserves memory for a request that has begun to arrive. Returns false if it must wait for `onAdmitted`. */
-  reserveRequest(bytes: number, request: IncomingRequest): boolean {
-    if (bytes <= TINY_REQUEST_BYTES || this.isClosed || this.#request) return true;
-    this.#request = new RequestReservation(this.#connection, this, request, bytes);
-    this.#clientMemory.requests.add(this.#request);
-    return this.#request.state === "held";
+  beginUpload(bytes: number, input: IncomingRequest): boolean {
+    if (bytes <= TINY_BYTES || this.isClosed || this.input) return true;
+    this.input = input;
+    this.#upload = this.#memory.uploads.begin(this, bytes, input);
+    return !this.isUploadWaiting;
   }
 
-  /** Counts a request that has arrived in full, even if it was not admitted. */
-  holdRequest(bytes: number, request: IncomingRequest): void {
-    if ((bytes <= TINY_REQUEST_BYTES && !this.#request) || this.#isClosed) return;
-    this.#request ??= new RequestReservation(this.#connection, this, request, bytes);
-    this.#clientMemory.requests.hold(this.#request);
+  /** Reserves what a complete request takes once it is decompressed or decoded. Returns a promise if it must wait. */
+  reserveRequest(bytes: number, input: IncomingRequest): Promise<void> | undefined {
+    this.#endUpload();
+    const missingBytes = bytes - (this.#request?.bytes ?? 0);
+    if (missingBytes <= TINY_BYTES) return undefined;
+    this.input = input;
+    return this.request.grow(missingBytes);
   }
 
-  /**
-   * Like `reserveRequest`, for the bytes by which a complete request is about to grow. They have their own budget,
-   * because requests that held one part of a budget and waited for another could deadlock. A request that could not wait
-   * for its own budget waits here, so that hundreds do not run at once and time out.
-   */
-  reserveExpansion(growthBytes: number, request: IncomingRequest): boolean {
-    const bytes = growthBytes + (this.#request?.isUnblocked === true && !this.#expansion ? this.#request.bytes : 0);
-    if (bytes <= TINY_REQUEST_BYTES || this.#isClosed) return true;
-    const { expansions } = this.#clientMemory;
-    const earlier = this.#expansion;
-    this.#expansion = new RequestReservation(this.#connection, this, request, bytes + (earlier?.bytes ?? 0));
-    if (earlier) {
-      expansions.release(earlier);
-      expansions.hold(this.#expansion);
-    } else expansions.add(this.#expansion);
-    return this.#expansion.state === "held";
+  /** Lets other calls have this one's turn. Call it before a long wait. What the call has received stays charged. */
+  releaseShares(): void {
+    this.#endUpload();
+    this.#request?.set(0);
+    this.#response?.set(0);
   }
 
-  releaseRequest(): void {
-    if (this.#request) this.#clientMemory.requests.release(this.#request);
-    if (this.#expansion) this.#clientMemory.expansions.release(this.#expansion);
-  }
-
-  chargeUntilEncoded(bytes: number): void {
-    const countedBytes = Math.min(bytes, this.#clientMemory.maxBytesCountedPerResponse - this.#unencodedBytes);
-    this.#unencodedBytes += countedBytes;
-    this.charge(countedBytes);
-  }
-
-  setBacklog(bytes: number): void {
-    const deltaBytes = Math.min(bytes, Math.floor(this.#clientMemory.maxTransitBytes / 2)) - this.#backlogBytes;
-    this.#backlogBytes += deltaBytes;
-    this.charge(deltaBytes);
-  }
-
-  hasBudget(bytes: number): boolean {
-    return !this.isClosed && this.#clientMemory.hasBudget(this.#connection, bytes);
-  }
-
-  waitForBudget(bytes: number): Promise<void> {
-    assert(!this.#waiter, "a call builds one response at a time");
-    if (this.#isClosed) return Promise.resolve();
-    this.reserve(0);
-    return new Promise((resolve) => {
-      const admit = (): void => {
-        this.#waiter = undefined;
-        this.reserve(bytes);
-        resolve();
-      };
-      this.#waiter = { host: this.#connection.link.host, connection: this.#connection, bytes, admit };
-      this.#clientMemory.enqueue(this.#waiter);
-    });
-  }
-
-  reserve(bytes: number): void {
-    if (this.#isClosed) return;
-    const countedBytes =
-      bytes <= SMALL_RESPONSE_BYTES ? bytes : Math.min(bytes, this.#clientMemory.maxBytesCountedPerResponse);
-    this.#connection.add(0, countedBytes - this.#reservedBytes);
-    this.#reservedBytes = countedBytes;
+  /** Adds to the memory for the response, unless that would have to wait or fail. */
+  tryReserveResponse(bytes: number): boolean {
+    return this.response.bytes + bytes <= this.#memory.limits.maxResponseBytes && this.response.tryGrow(bytes);
   }
 
   /**
-   * Reserves memory before a unary call's handler runs, and returns a promise if the call must wait for the memory.
-   * Only Range and Txn reserve at this point, because they encode their own responses. They reserve enough for a small
-   * response. A large read additionally waits in `ResponseBudget`.
+   * Adds to the memory for the response, and returns a promise if that must wait. The promise rejects if the response
+   * can never fit.
    */
-  reserveForHandler(method: Method): Promise<void> | undefined {
-    return method.name === "Range" || method.name === "Txn"
-      ? this.#reserveOrWaitForBudget(SMALL_RESPONSE_BYTES)
-      : undefined;
+  reserveResponse(bytes: number): Promise<void> | undefined {
+    const tooLarge = this.#memory.checkResponseSize(this.connection, this.response.bytes + bytes);
+    return tooLarge ? Promise.reject(tooLarge) : this.response.grow(bytes);
   }
 
-  /**
-   * Runs a handler between `beginHandling` and `endHandling`. This allocates one more promise than calling the two
-   * directly.
-   */
+  /** Reserves memory before a unary response is encoded, unless its service has done so. */
+  reserveForEncoding(method: Method): Promise<void> | undefined {
+    const bytes = largestResponses.get(method);
+    return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || method.service === "etcdserverpb.KV"
+      ? undefined
+      : this.response.grow(bytes);
+  }
+
+  /** Shrinks the reservation of a unary response to what stays in memory until it is sent. */
+  onEncoded(method: Method, bytes: number): void {
+    if (bytes > SMALL_BYTES) largestResponses.set(method, Math.max(bytes, largestResponses.get(method) ?? 0));
+    if (bytes > TINY_BYTES || this.#response) this.response.set(bytes);
+  }
+
+  /** Runs a handler between `beginHandling` and `endHandling`. That allocates one more promise than the two calls. */
   async runHandler<T>(handle: () => T | Promise<T>): Promise<T> {
     this.beginHandling();
     try {
@@ -187,66 +151,46 @@ export class CallAccount implements CallMemory {
     }
   }
 
-  /**
-   * Records that the handler starts. Throws if the call has finished, or if the client's host has abandoned too many
-   * requests by canceling them while their handlers were running.
-   */
+  /** Records that the handler starts. Throws if the call has finished, or its host has abandoned too many requests. */
   beginHandling(): void {
     if (this.isClosed) throw new DomainError("canceled");
-    if (this.#clientMemory.abandoned.isOverLimit(this.#connection.link.host))
-      throw new DomainError("too-many-requests");
+    if (this.#memory.abandoned.isOverLimit(this.connection.link.host)) throw new DomainError("too-many-requests");
     this.#isHandlerRunning = true;
   }
 
   /** Records that the handler has returned or thrown, so that it does not hold the request in memory anymore. */
   endHandling(): void {
+    if (this.#isClosed) this.#countAbandoned(-1);
     this.#isHandlerRunning = false;
-    if (this.#abandonedBytes > 0) this.#clientMemory.abandoned.add(this.#connection.link.host, -this.#abandonedBytes);
-    this.#abandonedBytes = 0;
-  }
-
-  /**
-   * Reserves memory before a call encodes a response that may be large, and returns a promise if the call must wait for
-   * the memory. Does nothing for the KV service, for methods that grant a lock, and for methods that have only had
-   * small responses.
-   */
-  reserveForEncoding(method: Method): Promise<void> | undefined {
-    const bytes = largestResponses.get(method);
-    return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || method.service === "etcdserverpb.KV"
-      ? undefined
-      : this.#reserveOrWaitForBudget(bytes);
-  }
-
-  /**
-   * Releases the memory that was charged and reserved for a unary response, and records the size of a large response.
-   * From here on, the transport accounts for the encoded bytes.
-   */
-  onEncoded(method: Method, bytes: number): void {
-    if (bytes > SMALL_RESPONSE_BYTES) largestResponses.set(method, Math.max(bytes, largestResponses.get(method) ?? 0));
-    if (this.#unencodedBytes > 0) this.charge(-this.#unencodedBytes);
-    this.#unencodedBytes = 0;
-    this.reserve(0);
   }
 
   close(): void {
     if (this.#isClosed) return;
+    this.#endUpload();
     this.#isClosed = true;
-    // `0 - x` avoids the negative zero that `-x` can produce. A negative zero would turn all the sums into floats,
-    // which V8 allocates on the heap.
-    this.#connection.add(0 - this.#chargedBytes, 0 - this.#reservedBytes, 0 - this.#standingBytes);
-    this.releaseRequest();
-    if (this.#isHandlerRunning) {
-      this.#abandonedBytes = this.#chargedBytes;
-      this.#clientMemory.abandoned.add(this.#connection.link.host, this.#abandonedBytes);
-    }
-    if (!this.#waiter) return;
-    this.#clientMemory.waiting.delete(this.#waiter);
-    this.#waiter.admit();
+    this.connection.charge(0 - this.chargedBytes);
+    this.connection.chargeStanding(0 - this.#standingBytes);
+    this.#countAbandoned(1);
+    this.#request?.close();
+    this.#events?.close();
+    this.#response?.close();
   }
 
-  #reserveOrWaitForBudget(bytes: number): Promise<void> | undefined {
-    if (!this.hasBudget(bytes)) return this.waitForBudget(bytes);
-    this.reserve(bytes);
-    return undefined;
+  #setInput(chargedBytes: number, promisedBytes: number): void {
+    if (this.#isClosed) return;
+    const change = Math.max(chargedBytes, promisedBytes) - Math.max(this.chargedBytes, this.#promisedBytes);
+    this.chargedBytes = chargedBytes;
+    this.#promisedBytes = promisedBytes;
+    this.connection.charge(change);
+  }
+
+  #endUpload(): void {
+    if (this.#upload) this.#memory.uploads.end(this.#upload);
+    this.#upload = undefined;
+  }
+
+  #countAbandoned(sign: number): void {
+    if (!this.#isHandlerRunning) return;
+    this.#memory.abandoned.add(this.connection.link.host, sign * (this.chargedBytes + this.#standingBytes));
   }
 }

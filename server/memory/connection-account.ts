@@ -1,96 +1,130 @@
-import { Ledger } from "./ledger.ts";
-import { MAX_IDLE_WEIGHT, MIN_PROGRESS_BYTES } from "./limits.ts";
-
-/** The parts of a client connection that memory accounting uses. */
-export interface ClientLink {
-  readonly host: string;
-  /** Returns the total number of bytes received from the client. `sentBytes` returns the total sent to it. */
-  receivedBytes(): number;
-  sentBytes(): number;
-  /**
-   * Called before each poll. A transport that does not report every change of its buffers calls `setBuffered` here, which
-   * also requests the next poll.
-   */
-  refresh?(): void;
-  close(): void;
-}
+import { MIN_PROGRESS_BYTES, STALL_POLLS } from "./client-limits.ts";
+import { Holding, HostHolding, type HoldingConnection, type Share } from "./share.ts";
+import type { ClientLink } from "./transport.ts";
 
 /** The side of `ClientMemory` that its accounts use. */
 export interface AccountOwner {
-  /** Returns the number of polls so far, including those that skipped this account. */
-  readonly pollCount: () => number;
-  readonly requestPoll: (account: ConnectionAccount) => void;
-  readonly onChange: (chargedBytes: number, responseBytes: number, standingBytes: number) => void;
+  readonly requests: Share;
+  readonly events: Share;
+  readonly responses: Share;
+  readonly pollCount: number;
+  requestPoll(account: ConnectionAccount): void;
+  addInput(bytes: number): void;
+  addStanding(bytes: number): void;
+  limitOutput(): void;
+}
+
+/** The open connections of one client host, oldest first, and their totals. */
+export class HostAccount {
+  readonly connections = new Set<ConnectionAccount>();
+  standingBytes = 0;
+  inputBytes = 0;
+  readonly requests = new HostHolding();
+  readonly events = new HostHolding();
+  readonly responses = new HostHolding();
 }
 
 /**
- * Tracks the memory that a member uses for one connection, and whether the client is sending and reading data.
- * `ClientMemory` uses the account to choose which connections to close (evict) when memory is short. It polls the account
- * only after activity and while responses are unsent, so an idle connection costs no time.
+ * The memory of one connection, and the pace of its client. `ClientMemory` polls the account only after activity and
+ * while output is unsent, so an idle connection costs no time.
  */
-export class ConnectionAccount {
+export class ConnectionAccount implements HoldingConnection {
   readonly link: ClientLink;
-  readonly ledger: Ledger;
-  readonly hostLedger: Ledger;
+  readonly host: HostAccount;
+  readonly requests: Holding;
+  readonly events: Holding;
+  readonly responses: Holding;
+  /** The memory that stays while the client is idle: the socket, its streams and their watchers. */
+  standingBytes = 0;
+  /** The memory of its calls, requests and handshake. */
+  inputBytes = 0;
+  /** The output in the transport's buffers. */
+  bufferedBytes = 0;
+  /** The unsent output that no reservation covers. */
+  unreservedBytes = 0;
+  /** The number of consecutive polls in which the client had output to read and read none. */
+  unreadPolls = 0;
   isClosed = false;
   /** Pings the client, unless it has not answered the last ping. Returns whether it had. Only HTTP/2 has pings. */
   ping: (() => boolean) | undefined;
-  /** The number of consecutive polls in which the client had responses to read and read none. */
-  stalledPolls = 0;
-  /** The bytes of responses in the transport's buffers. */
-  unsentBytes = 0;
-  readonly #owner: AccountOwner;
-  #isPollRequested = false;
+  readonly #memory: AccountOwner;
+  /** The output that waits in an I/O thread. */
+  #relayedBytes = 0;
   #unparsedBytes = 0;
+  #isPollRequested = false;
   /** The last poll that found that the client had sent or read data. */
   #lastProgressPoll: number;
   #sentBytesAtLastProgress = 0;
   #receivedBytesAtLastProgress = 0;
 
-  constructor(link: ClientLink, hostLedger: Ledger, owner: AccountOwner) {
+  constructor(memory: AccountOwner, link: ClientLink, host: HostAccount) {
+    this.#memory = memory;
     this.link = link;
-    this.hostLedger = hostLedger;
-    this.ledger = new Ledger(hostLedger);
-    this.#owner = owner;
-    this.#lastProgressPoll = owner.pollCount();
+    this.host = host;
+    this.requests = new Holding(memory.requests, host.requests);
+    this.events = new Holding(memory.events, host.events);
+    this.responses = new Holding(memory.responses, host.responses);
+    this.#lastProgressPoll = memory.pollCount;
   }
 
-  /**
-   * The connection's bytes in transit, weighted by how long the client has been idle. Among the connections of a host,
-   * the one with the highest score is evicted first.
-   */
+  get unsentBytes(): number {
+    return this.bufferedBytes + this.#relayedBytes;
+  }
+
+  /** The connection's input, weighted by how long the client has been idle. A host loses its highest score first. */
   get evictionScore(): number {
     const isSending = this.link.receivedBytes() - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
-    const idlePolls = this.#owner.pollCount() - this.#lastProgressPoll;
-    return this.ledger.transitBytes * (isSending ? 1 : Math.min(1 + idlePolls, MAX_IDLE_WEIGHT));
+    const idlePolls = this.#memory.pollCount - this.#lastProgressPoll;
+    return this.inputBytes * (isSending ? 1 : Math.min(1 + idlePolls, STALL_POLLS));
   }
 
-  /**
-   * Adjusts the connection's totals. `chargedBytes` is the change in allocated memory. `responseBytes` is the change in
-   * memory that is used or reserved for unsent responses. `standingBytes` is the part of `chargedBytes` that stays while
-   * the client is idle.
-   */
-  add(chargedBytes: number, responseBytes: number, standingBytes = 0): void {
-    if (this.isClosed || (chargedBytes === 0 && responseBytes === 0)) return;
-    this.ledger.add(chargedBytes, responseBytes, standingBytes);
+  /** Counts memory that is already allocated. A negative number releases it. */
+  charge(bytes: number): void {
+    if (this.isClosed || bytes === 0) return;
+    this.inputBytes += bytes;
+    this.host.inputBytes += bytes;
     this.#requestPoll();
-    this.#owner.onChange(chargedBytes, responseBytes, standingBytes);
+    this.#memory.addInput(bytes);
   }
 
-  /** Sets the sizes of the transport's buffers: unsent responses, and input that does not belong to a call yet. */
-  setBuffered(unsentBytes: number, unparsedBytes: number): void {
-    const unsentDelta = unsentBytes - this.unsentBytes;
-    const unparsedDelta = unparsedBytes - this.#unparsedBytes;
-    this.unsentBytes = unsentBytes;
+  /** Like `charge`, for memory that stays while the client is idle. */
+  chargeStanding(bytes: number): void {
+    if (this.isClosed || bytes === 0) return;
+    this.standingBytes += bytes;
+    this.host.standingBytes += bytes;
+    this.#memory.addStanding(bytes);
+  }
+
+  /** Sets the sizes of the transport's buffers: unsent output, and input that does not belong to a call yet. */
+  setBuffered(bufferedBytes: number, unparsedBytes: number): void {
+    this.#requestPoll();
+    const unparsedChange = unparsedBytes - this.#unparsedBytes;
     this.#unparsedBytes = unparsedBytes;
-    this.#requestPoll();
-    this.add(unsentDelta + unparsedDelta, unsentDelta);
+    this.charge(unparsedChange);
+    if (bufferedBytes === this.bufferedBytes) return;
+    this.bufferedBytes = bufferedBytes;
+    this.recount(this.responses);
   }
 
-  /**
-   * Updates the counts of stalled and idle polls, depending on whether the client has read or sent enough data to count
-   * as progress.
-   */
+  setRelayed(bytes: number): void {
+    this.#requestPoll();
+    this.#relayedBytes = bytes;
+    this.recount(this.responses);
+  }
+
+  /** Updates a share after a change. A response that is reserved and unsent counts once. */
+  recount(holding: Holding): void {
+    const { share, reservedBytes } = holding;
+    if (holding !== this.responses) return share.count(holding, this.isClosed ? 0 : reservedBytes);
+    const coveredBytes = reservedBytes + (share.overdraft?.call.connection === this ? share.overdraft.bytes : 0);
+    const unreservedBytes = this.isClosed ? 0 : Math.max(0, this.unsentBytes - coveredBytes);
+    const change = unreservedBytes - this.unreservedBytes;
+    this.unreservedBytes = unreservedBytes;
+    share.unreservedBytes += change;
+    share.count(holding, this.isClosed ? 0 : reservedBytes + unreservedBytes);
+    if (change > 0) this.#memory.limitOutput();
+  }
+
   poll(): void {
     this.#isPollRequested = false;
     this.link.refresh?.();
@@ -99,20 +133,26 @@ export class ConnectionAccount {
     const isSending = receivedBytes - this.#receivedBytesAtLastProgress >= MIN_PROGRESS_BYTES;
     if (isReading) this.#sentBytesAtLastProgress = sentBytes;
     if (isSending) this.#receivedBytesAtLastProgress = receivedBytes;
-    this.stalledPolls = isReading || this.unsentBytes === 0 ? 0 : this.stalledPolls + 1;
-    if (isReading || isSending) this.#lastProgressPoll = this.#owner.pollCount();
+    this.unreadPolls = isReading || this.unsentBytes === 0 ? 0 : this.unreadPolls + 1;
+    if (isReading || isSending) this.#lastProgressPoll = this.#memory.pollCount;
     if (this.unsentBytes > 0) this.#requestPoll();
   }
 
   /** Releases all memory that is counted for the connection. A closed account ignores further changes. */
   close(): void {
-    this.add(0 - this.ledger.chargedBytes, 0 - this.ledger.responseBytes, 0 - this.ledger.standingBytes);
+    // `0 - x` avoids a negative zero, which would turn the sums into floats that V8 allocates on the heap.
+    this.charge(0 - this.inputBytes);
+    this.chargeStanding(0 - this.standingBytes);
     this.isClosed = true;
+    for (const holding of [this.requests, this.events, this.responses]) {
+      if (holding.share.overdraft?.call.connection === this) holding.share.overdraft.set(0);
+      this.recount(holding);
+    }
   }
 
   #requestPoll(): void {
     if (this.#isPollRequested || this.isClosed) return;
     this.#isPollRequested = true;
-    this.#owner.requestPoll(this);
+    this.#memory.requestPoll(this);
   }
 }

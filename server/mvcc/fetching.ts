@@ -8,8 +8,8 @@ import type { RevisionKey } from "../backend/revision.ts";
  *
  * - undefined, to pause.
  * - A list of revisions. The caller resumes the generator with their records, in the same order.
- * - A number of bytes that it is about to allocate. This is also a pause. A caller that serves a client resumes the
- *   generator once the memory budget for responses has that many bytes available.
+ * - A number of bytes that it is about to allocate. Above `SMALL_BYTES`, this is also a pause. A caller that serves a
+ *   client resumes the generator once it has reserved that many bytes for the response.
  *
  * From the first yield on, the caller holds a pin, which prevents compactions from deleting the records that the
  * generator needs.

@@ -1,31 +1,31 @@
 import { byteString } from "../base/byte-string.ts";
 import type { RangeRequest } from "../proto/gen/rpc_pb.js";
 import { hasRevisionBounds } from "../proto/revision-bounds.ts";
-import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import { SMALL_BYTES, TINY_BYTES } from "../memory/client-limits.ts";
 import type { RecordCache } from "./fetching.ts";
 import { RangeWireResponse } from "./range-wire-response.ts";
 import type { RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
-
-/**
- * The maximum record size for this fast path. It keeps the response, including its header and counters, below the size
- * at which a read must reserve memory from the budget for responses.
- */
-const MAX_RECORD_BYTES = SMALL_RESPONSE_BYTES - 128;
+import type { CallAccount } from "../memory/call-account.ts";
 
 /**
  * Serves the most common read, the current value of one key, if the value is small and in memory. It bypasses the ten
  * generators of the general range path, which would account for half of such a read's short-lived allocations. Returns
  * undefined for any other read, which `readRange` must serve.
  */
-export function readPoint(view: RangeView & RecordCache, request: RangeRequest): RangeWireResponse | undefined {
+export function readPoint(
+  view: RangeView & RecordCache,
+  request: RangeRequest,
+  memory?: CallAccount,
+): RangeWireResponse | undefined {
   const { key, rangeEnd, revision, keysOnly, countOnly } = request;
   if (rangeEnd.length > 0 || revision > 0n || keysOnly || countOnly || hasRevisionBounds(request)) return undefined;
   const version = view.index.get(byteString(key))?.at(view.currentRevision);
   const records: Uint8Array[] = [];
   if (version && !version.isTombstone) {
     const record = view.record(version);
-    if (!record || record.length > MAX_RECORD_BYTES) return undefined;
+    if (!record || record.length > SMALL_BYTES) return undefined;
+    if (record.length > TINY_BYTES && memory?.response.tryGrow(record.length) === false) return undefined;
     view.countLookups(1, 0);
     records.push(record);
   }

@@ -9,12 +9,13 @@ import { RangeRequest_SortOrder as SortOrder, RangeRequest_SortTarget as SortTar
 import type { RangeRequest, ResponseHeader } from "../proto/gen/rpc_pb.js";
 import { hasRevisionBounds, isWithinRevisionBounds } from "../proto/revision-bounds.ts";
 import type { Fetching } from "./fetching.ts";
-import { VersionCollector } from "./version-collector.ts";
+import { SLICE_KEYS, VersionCollector } from "./version-collector.ts";
 import type { HistoryIndex } from "./key-history.ts";
 import { keyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { recordValue, withoutValue, withoutValueAndLease } from "./record-codec.ts";
 import { revisionHeader } from "./response-header.ts";
+import { SMALL_BYTES } from "../memory/client-limits.ts";
 
 /** A live view of the store for range reads. `planRange` checks the view again after each pause. */
 export interface RangeView {
@@ -54,7 +55,12 @@ export interface RangePlan {
 }
 
 /** The estimated memory of one version in a plan, which counts against the memory budget for responses. */
-const VERSION_BYTES = 100;
+export const VERSION_BYTES = 100;
+
+/** Returns the most that `planRange` allocates before it first reserves memory. */
+export function unreservedPlanBytes(request: RangeRequest): number {
+  return request.rangeEnd.length > 0 ? Math.min(maxVersionsNeeded(request), SLICE_KEYS) * VERSION_BYTES : 0;
+}
 
 /**
  * Finds the versions that a range response needs, pausing every few thousand keys. At each pause it yields the number
@@ -69,9 +75,9 @@ export function* planRange(view: RangeView, request: RangeRequest): Fetching<Ran
   const collector = new VersionCollector(revision, maxVersionsNeeded(request), revisionFilter(request));
   let rest = collector.visit(view.index, keyRange(request.key, request.rangeEnd));
   for (let reservedCount = 0; rest;) {
-    const unreservedCount = Math.max(0, collector.versions.length - reservedCount);
-    reservedCount += unreservedCount;
-    yield unreservedCount * VERSION_BYTES;
+    const bytes = (collector.versions.length - reservedCount) * VERSION_BYTES;
+    if (bytes > SMALL_BYTES) reservedCount = collector.versions.length;
+    yield bytes > SMALL_BYTES ? bytes : undefined;
     collector.versions = yield* pruneToLimit(collector.versions, request);
     if (revision < view.cleanedRevision) throw new DomainError("compacted");
     rest = collector.visit(view.index, rest);

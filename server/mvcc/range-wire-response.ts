@@ -10,7 +10,7 @@ import {
   type CacheAllowance,
   type RecordCache,
 } from "./fetching.ts";
-import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import { TINY_BYTES } from "../memory/client-limits.ts";
 import { RECORD_OVERHEAD_BYTES, recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
 import { decodeRecord } from "./record-codec.ts";
@@ -140,7 +140,7 @@ export function* buildRangeResponse(
     const keys = yield* fetchKeysOnly(fetchInBatches(cache, neededVersions, allowance), frame.strip);
     return new RangeWireResponse({ ...frame, strip: undefined }, keys);
   }
-  if (bytes >= SMALL_RESPONSE_BYTES) yield bytes;
+  if (bytes > TINY_BYTES) yield bytes;
   if (
     !frame.strip &&
     !frame.sortAndLimit &&

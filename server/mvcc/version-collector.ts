@@ -4,7 +4,7 @@ import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 
 /** The number of keys visited per time slice. */
-const SLICE_KEYS = 5000;
+export const SLICE_KEYS = 5000;
 
 /** Collects the versions that the keys of a range had at a revision, up to a limit, and counts all of those keys. */
 export class VersionCollector {

@@ -3,7 +3,7 @@ import { assert } from "../base/assert.ts";
 import { borrowBuffer } from "../base/buffer-pool.ts";
 import { runToCompletion, type Slices } from "../base/slices.ts";
 import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
-import { SMALL_RESPONSE_BYTES } from "../memory/limits.ts";
+import { TINY_BYTES } from "../memory/client-limits.ts";
 import type { Fetching } from "./fetching.ts";
 
 /** The maximum number of records written between two pauses. */
@@ -60,7 +60,7 @@ export abstract class WireResponse {
     this.#encoded = isInPlace ? this.encodeInPlace() : undefined;
     if (this.#encoded) return;
     const length = yield* this.measure();
-    if (length >= SMALL_RESPONSE_BYTES) yield length;
+    if (length > TINY_BYTES) yield length;
     this.#encoded = yield* this.#write(length);
   }
 

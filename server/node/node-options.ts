@@ -68,10 +68,10 @@ export interface NodeConfig extends LogSettings, Pick<RecoverOptions, ClusterSet
   /** The memory for the key index, the leases, the value cache and deletions in progress. Undefined means no limit. */
   readonly dataMemoryBytes?: number | undefined;
   readonly flushLimits?: FlushLimits;
-  /** The total memory that large responses may use from the time that they are built until they are sent. */
-  readonly responseBudgetBytes: number;
-  /** The memory that one response may use. */
-  readonly maxResponseBytes: number;
+  /** The memory for the requests that wait for a rate limit. */
+  readonly rateWaitBytes: number;
+  /** The memory for the events that one pass through the history holds back. */
+  readonly heldEventBytes: number;
   /** The minimum number of records at which the key index is saved to the store. */
   readonly savedIndexRecords: number;
   /** How long a simple token is valid after its last use. */

@@ -1,7 +1,6 @@
 import type { StateMachineOptions } from "../apply/state-machine.ts";
 import { AppliedIndex } from "../replica/applied-index.ts";
 import { AuthChanges } from "../replica/auth-changes.ts";
-import { ResponseBudget } from "../memory/response-budget.ts";
 import { Compactor } from "../replica/store/compactor.ts";
 import { Defragmenter } from "../replica/store/defragmenter.ts";
 import { Hashing } from "../replica/integrity/hashing.ts";
@@ -70,7 +69,6 @@ export function makeStateComponents(
   const flusher = new StoreFlusher(replica, clock, onFailure, stats, config.flushLimits, prepare);
   const records = new RecordSource({ selfId, replica, pins, calls, clusterProgress: () => log().clusterProgress() });
   const reads = { replica, records, flusher, pins, scanPins, workQueue, stats };
-  const budget = new ResponseBudget(config, clock, logger);
   const hashing = new Hashing(reads);
   const minRecords = config.savedIndexRecords;
   const background = { ...reads, clock, logger, onFailure };
@@ -80,9 +78,9 @@ export function makeStateComponents(
     authChanges: new AuthChanges(replica),
     workQueue,
     flusher,
-    reader: new StoreReader(replica, pins, workQueue, budget, new RecordFetcher(clock, records)),
+    reader: new StoreReader(replica, pins, workQueue, clock, new RecordFetcher(clock, records)),
     records,
-    watchers: new Watchers({ ...reads, clock, onFailure }),
+    watchers: new Watchers({ ...reads, clock, onFailure, heldEventBytes: config.heldEventBytes }),
     hashing,
     stats,
     knownDamage,

@@ -34,11 +34,6 @@ export interface RequestContext {
   readonly isCancelled: boolean;
   /** The consumer of the response, if the request came from a client. */
   readonly consumer?: ResponseConsumer | undefined;
-  /**
-   * Whether the request is a write that has already been applied. If so, its response is built without waiting for free
-   * memory.
-   */
-  readonly isWriteApplied?: boolean;
   /** Whether the request is a leader's own work. Its grounds lapse with the term, so it is never proposed again. */
   readonly isLeaderWork?: boolean;
   /** Defined if the request proposes at most once, and its client tries another member when it is told to. */

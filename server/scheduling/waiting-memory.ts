@@ -1,8 +1,8 @@
+import { fitsThreshold } from "../base/fits-threshold.ts";
 import type { RateLimit } from "./rate-limit.ts";
 
 /**
- * Divides a memory budget among the queues of all rate limits. Each queue that has waiters gets an equal share, and one
- * further share stays free for the next queue.
+ * Divides memory among the queues of all rate limits. A queue leaves as much free as it holds, so the next finds room.
  */
 export class WaitingMemory {
   readonly #maxBytes: number;
@@ -13,13 +13,11 @@ export class WaitingMemory {
     this.#maxBytes = maxBytes;
   }
 
-  /** Counts a request's bytes, unless they exceed the budget or the queue's share. A queue's first request needs no share. */
+  /** Counts a request's bytes, unless they do not fit. */
   tryAdd(queue: RateLimit, bytes: number): boolean {
-    const queueBytes = this.#bytesByQueue.get(queue);
-    const shareBytes = this.#maxBytes / (this.#bytesByQueue.size + 1);
-    if (this.#bytes + bytes > this.#maxBytes || (queueBytes !== undefined && queueBytes + bytes > shareBytes))
-      return false;
-    this.#bytesByQueue.set(queue, (queueBytes ?? 0) + bytes);
+    const queueBytes = this.#bytesByQueue.get(queue) ?? 0;
+    if (!fitsThreshold(this.#maxBytes - this.#bytes, queueBytes, bytes)) return false;
+    this.#bytesByQueue.set(queue, queueBytes + bytes);
     this.#bytes += bytes;
     return true;
   }

@@ -161,11 +161,10 @@ async function observeLeader(
     const response = create(LeaderResponseSchema, { header: headerOf(node, Number(headerRevision)), kv: leaderKv });
     const memory = call.consumer?.memory;
     const bytes = leaderKv.key.length + leaderKv.value.length;
-    if (memory?.hasBudget(bytes) === false) await memory.waitForBudget(bytes);
-    if (memory?.isClosed === true) throw new DomainError("canceled");
-    memory?.reserve(bytes);
+    memory?.response.set(0);
+    await node.reserveMemory(call, bytes);
     if (!call.send(response)) await call.drained();
-    memory?.reserve(0);
+    memory?.response.set(0);
   };
   const leader = currentLeader ?? (await waitForFirstPut(prefix, Number(revision), watches));
   const startRevision = currentLeader ? revision : leader.modRevision;

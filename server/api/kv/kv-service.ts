@@ -2,9 +2,11 @@ import { checkDeletionSize, deletesRange } from "../../apply/deletion-size.ts";
 import { checkTxnPermitted } from "../../apply/key-permissions.ts";
 import { isReadOnly } from "../../apply/txn.ts";
 import type { Caller } from "../../auth/caller.ts";
+import type { CallAccount } from "../../memory/call-account.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 import { readPoint } from "../../mvcc/point-read.ts";
-import { readRange } from "../../mvcc/range-wire-response.ts";
+import { planRange, unreservedPlanBytes, VERSION_BYTES } from "../../mvcc/range-plan.ts";
+import { buildRangeResponse } from "../../mvcc/range-wire-response.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
 import type { Operation } from "../../policy/total-by-account.ts";
 import type { Node } from "../../node/node.ts";
@@ -137,20 +139,28 @@ function withLatencyMetric<T>(node: Node, type: "Range" | "ReadonlyTxn", read: (
 
 function executeRange(node: Node, request: RangeRequest, call: CallContext): RangeResponse | Promise<RangeResponse> {
   refuseIfCorrupt(node);
-  // Skip the single-key fast path if the client is not reading its responses, so that even small responses are subject
-  // to backpressure.
-  const pointResponse = call.consumer?.hasSendBacklog === true ? undefined : readPoint(node.machine.mvcc, request);
+  const pointResponse = readPoint(node.machine.mvcc, request, call.consumer?.memory);
   if (pointResponse) return completeHeader(node, pointResponse);
-  return node.read(buildRangeResponse(node, request, call), call);
+  return node.read(readAndEncode(node, request, call), call);
 }
 
-function* buildRangeResponse(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
+function* readAndEncode(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
   const { mvcc } = node.machine;
-  const response = completeHeader(node, yield* readRange(mvcc, mvcc, request));
+  const planBytes = bytesBeforePlanning(consumer?.memory, [request]);
+  if (planBytes > 0) yield planBytes;
+  const plan = yield* planRange(mvcc, request);
+  if (planBytes > 0) consumer?.memory?.response.set(plan.neededVersions.length * VERSION_BYTES);
+  const response = completeHeader(node, yield* buildRangeResponse(mvcc, plan));
   // A range is encoded in place only if the transport holds a single copy of the response. Over HTTP, the JSON takes
   // several times the size of the message, so the encoded copy is counted against the memory budget too.
   yield* response.encode(consumer?.copies === 1);
   return response;
+}
+
+/** While responses wait for memory, a read reserves its plan first. Thousands of plans could otherwise wait unreserved. */
+function bytesBeforePlanning(memory: CallAccount | undefined, ranges: readonly RangeRequest[]): number {
+  if (!memory?.areResponsesWaiting) return 0;
+  return ranges.reduce((max, request) => Math.max(max, unreservedPlanBytes(request)), 0);
 }
 
 async function readTxn(node: Node, access: Access, call: CallContext, request: TxnRequest): Promise<TxnResponse> {
@@ -161,6 +171,10 @@ async function readTxn(node: Node, access: Access, call: CallContext, request: T
 }
 
 async function executeReadTxn(node: Node, request: TxnRequest, call: CallContext): Promise<TxnResponse> {
+  const operations = [...request.success, ...request.failure].map((operation) => operation.request);
+  const ranges = operations.flatMap((operation) => (operation.case === "requestRange" ? [operation.value] : []));
+  const planBytes = bytesBeforePlanning(call.consumer?.memory, ranges);
+  if (planBytes > 0) await node.reserveMemory(call, planBytes);
   refuseIfCorrupt(node);
   return finalizeResponse(node, await node.read(node.machine.readTxn(request), call), call);
 }

@@ -98,8 +98,6 @@ async function sendChunks(
     if (call.isCancelled) throw new DomainError("canceled");
     checkPermission();
     if (!call.send(message)) await drainWithTimeout(call, node.clock);
-    // The client is reading. Reserving 0 bytes resets the memory budget's stall timer for this call.
-    await node.reserveMemory(call, 0);
     if (pinnedReads.isBlockingOthers() && node.clock.monotonicMs() > blockingDeadlineMs)
       throw new DomainError("compacted");
   };

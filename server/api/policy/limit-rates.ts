@@ -109,22 +109,17 @@ function limitStream(
 }
 
 /**
- * Waits until a call may run. The transport has reserved memory for a large request, and for the response of a read. The
- * call returns both while it waits, because one tenant's queue would otherwise fill those budgets for all.
+ * Waits until a call may run. The transport has reserved memory for a large request. The call returns it while it waits,
+ * because one tenant's queue would otherwise fill the share for all.
  */
 async function waitForAdmission(admission: Admission, demands: readonly Demand[], call: CallContext): Promise<void> {
   const memory = call.consumer?.memory;
-  const reservedBytes = memory?.reservedBytes ?? 0;
   const demandBytes = demands.length * DEMAND_BYTES;
-  memory?.reserve(0);
-  memory?.releaseRequest();
+  memory?.releaseShares();
   memory?.charge(demandBytes);
   const admitted = admission.wait(memory?.chargedBytes ?? demandBytes);
   call.onCancelled(() => admission.abort("canceled"));
   await admitted;
-  if (!memory || reservedBytes === 0) return;
-  if (memory.hasBudget(reservedBytes)) memory.reserve(reservedBytes);
-  else await memory.waitForBudget(reservedBytes);
 }
 
 /** Checks for a read of a health key that does not exist. A delayed probe would make Kubernetes restart its API server. */

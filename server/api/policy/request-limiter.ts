@@ -38,7 +38,7 @@ export class RequestLimiter {
     this.#access = access;
     this.#policy = policy;
     // This is at most a quarter of the memory for clients, so waiting requests alone cause no connection to be closed.
-    this.#dependencies = admissionDependencies(node.clock, node.config.responseBudgetBytes);
+    this.#dependencies = admissionDependencies(node.clock, node.config.rateWaitBytes);
   }
 
   /** Whether the policy has any entry under `limits`. */

@@ -1,4 +1,4 @@
-import type { CallMemory } from "../../memory/call-memory.ts";
+import type { CallAccount } from "../../memory/call-account.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import { Fifo } from "../../base/fifo.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -32,7 +32,7 @@ export interface WatchedKeys {
 export class CallWatches {
   readonly #node: Node;
   readonly #checkReadable: (keys: WatchedKeys) => void;
-  readonly #memory: CallMemory | undefined;
+  readonly #memory: CallAccount | undefined;
   #isCancelled = false;
   #feed: WatchFeed | undefined;
 
@@ -53,6 +53,7 @@ export class CallWatches {
     this.#feed = feed;
     const bytes = KEY_COPIES * (keys.key.length + keys.rangeEnd.length);
     this.#memory?.charge(bytes);
+    this.#memory?.releaseShares();
     try {
       return await use(feed);
     } finally {

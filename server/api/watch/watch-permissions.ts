@@ -14,6 +14,7 @@ const CODE_NAMES = {
   "user-empty": "InvalidArgument",
   "permission-denied": "PermissionDenied",
   "rate-limited": "ResourceExhausted",
+  "response-too-large": "ResourceExhausted",
   "too-many-watches": "ResourceExhausted",
 } as const;
 

@@ -14,7 +14,7 @@ import {
 import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "../header.ts";
 import { HistoryHold } from "./history-hold.ts";
-import { LargeRevisionTracker } from "./large-revision-tracker.ts";
+import { WatchBacklog } from "./watch-backlog.ts";
 import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
 import { WatchBatcher } from "./watch-batcher.ts";
 import {
@@ -125,7 +125,7 @@ export class WatchQueue {
   readonly #stats: Node["stats"]["watches"];
   readonly #sender: WatchSender;
   readonly #batcher: WatchBatcher;
-  readonly #largeRevisions: LargeRevisionTracker;
+  readonly #backlog: WatchBacklog;
   readonly #queue = new Fifo<QueueItem>();
   #queuedBytes = 0;
   /** The size of the events that history scans have collected and that are not queued yet. */
@@ -161,28 +161,28 @@ export class WatchQueue {
     this.#options = options;
     this.#sender = new WatchSender(options);
     this.#batcher = new WatchBatcher(options.node.clock);
-    this.#largeRevisions = new LargeRevisionTracker(options.call.consumer?.memory);
+    this.#backlog = new WatchBacklog(options.call.consumer?.memory, options.node.clock);
     this.#stats = options.node.stats.watches;
   }
 
   /** Whether the queue accepts more events. If it does not, watchers stop and catch up from history later. */
-  get acceptsEvents(): boolean {
-    return this.#hasCapacity() && this.#sender.hasMemoryBudget;
-  }
-
-  #hasCapacity(): boolean {
+  get hasCapacity(): boolean {
     return this.#queuedBytes < MAX_QUEUED_BYTES;
   }
 
   /** Whether the queue has enough free capacity to make reading history worthwhile. */
   get isReadyForHistory(): boolean {
-    const bytes = this.#queuedBytes + this.#historyBytes;
-    return bytes < MAX_QUEUED_BYTES / 2 && (bytes === 0 || this.#sender.hasMemoryBudget);
+    return this.#queuedBytes + this.#historyBytes < MAX_QUEUED_BYTES / 2 && !this.#backlog.isWaiting;
+  }
+
+  /** Checks whether the memory allows these events to be queued. */
+  accepts(events: readonly Event[], revision: Revision): boolean {
+    return this.#backlog.accepts(events, revision);
   }
 
   /** Resolves when the queue has free capacity or is closed. */
   async waitForCapacity(): Promise<void> {
-    while (!this.#hasCapacity() && !this.#isClosed) {
+    while (!this.hasCapacity && !this.#isClosed) {
       await new Promise<void>((resolve) => {
         this.#onCapacity = resolve;
       });
@@ -281,7 +281,7 @@ export class WatchQueue {
     this.#batcher.wake();
     this.#countEvents(-this.#queuedEvents);
     for (let item = this.#queue.take(); item; item = this.#queue.take()) item.history?.release();
-    this.#largeRevisions.clear();
+    this.#backlog.close();
     this.#lastBuiltRun = this.#lastSentRun = undefined;
     this.#queuedBytes = 0;
     this.#onCapacity();
@@ -315,13 +315,13 @@ export class WatchQueue {
     const history = queueState.wantsPrevKv ? HistoryHold.take(this.#options.node) : undefined;
     queueState.lastQueued = { queueState, run, history, controlResponsesBefore: this.#controlCount };
     this.#enqueue(queueState.lastQueued, run.bytes, run.eventCount);
-    if (run.exceedsResponseLimits && !this.#isClosed) this.#largeRevisions.add(events);
+    if (run.exceedsResponseLimits && !this.#isClosed) this.#backlog.addLarge(events);
   }
 
   /** Frees what a response has held, once it has left the queue, whether it was sent or dropped. */
   #release(item: QueueItem): void {
     item.history?.release();
-    if (item.queueState && item.run.exceedsResponseLimits) this.#largeRevisions.remove(item.run.events());
+    if (item.queueState && item.run.exceedsResponseLimits) this.#backlog.removeLarge(item.run.events());
   }
 
   /**
@@ -394,12 +394,12 @@ export class WatchQueue {
   }
 
   /**
-   * Reports the queue's size to the sender, which counts it against the memory budget. The size is capped at the
-   * queue's limit. Any excess is a single large revision, which `#largeRevisions` counts separately.
+   * Reports the queue's size to the backlog. The size is capped at the queue's limit. Any excess is a single large
+   * revision, which the backlog counts separately.
    */
   #reportBacklog(): void {
     const objectBytes = Math.min(this.#queuedEvents * EVENT_OBJECT_BYTES, 2 * MAX_QUEUED_BYTES);
-    this.#sender.setBacklog(Math.min(this.#queuedBytes, MAX_QUEUED_BYTES) + objectBytes);
+    this.#backlog.setQueued(Math.min(this.#queuedBytes, MAX_QUEUED_BYTES) + objectBytes);
   }
 
   #countEvents(delta: number): void {
@@ -436,6 +436,7 @@ export class WatchQueue {
       const { machine, stats } = this.#options.node;
       const onSent = machine.compatibility.hasLatencyMetrics ? stats.startSending(length) : undefined;
       const sending = this.#sender.send(response, bytes, queueState, head.history);
+      if (sending) this.#backlog.onBlocked();
       const outcome = sending && (await sending);
       onSent?.();
       if (this.#isClosed) return head.history?.release();
@@ -443,12 +444,13 @@ export class WatchQueue {
       this.#release(head);
       this.#queuedBytes = Math.max(0, this.#queuedBytes - bytes);
       this.#reportBacklog();
-      if (this.#hasCapacity()) this.#onCapacity();
+      if (this.hasCapacity) this.#onCapacity();
     }
     this.#cachedHeader = undefined;
     this.#lastBuiltRun = this.#lastSentRun = undefined;
     this.#sentControlCount = this.#controlCount;
     this.#isSending = false;
+    this.#backlog.onEmptied();
     this.#emptied?.resolve();
     this.#emptied = undefined;
   }

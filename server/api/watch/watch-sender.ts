@@ -1,6 +1,6 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
-import type { CallMemory } from "../../memory/call-memory.ts";
+import type { CallAccount } from "../../memory/call-account.ts";
 import type { Node } from "../../node/node.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
@@ -11,15 +11,10 @@ import { totalEventBytes } from "./watch-bytes.ts";
 import { encodeLargeResponse, isLargeResponse } from "./watch-encoding.ts";
 import { splitFragments } from "./watch-fragments.ts";
 import { PreviousValues } from "./previous-values.ts";
+import { TINY_BYTES } from "../../memory/client-limits.ts";
 
 /** The maximum size of a response that merges several revisions. Many clients reject messages above 4 MiB. */
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;
-
-/**
- * The events that are already counted against the memory budget by a stream that is waiting for memory. Many streams
- * may wait with the same events, and each event must be counted only once.
- */
-const countedEvents = new WeakSet<Event>();
 
 /** The response options that a watcher requested. */
 export interface WatchResponseOptions {
@@ -31,8 +26,8 @@ export interface WatchResponseOptions {
   readonly pastStartRevision: Revision;
 }
 
-/** The reason why a watcher cannot get a previous value. */
-export type MissingValue = "unreadable" | "compacted";
+/** The reason why a watcher cannot get its events: a previous value is missing, or the error says that they cannot fit. */
+export type MissingValue = "unreadable" | "compacted" | DomainError;
 
 export interface WatchSenderOptions {
   readonly node: Node;
@@ -43,36 +38,19 @@ export interface WatchSenderOptions {
 
 /**
  * Builds and sends the responses of one watch stream, one at a time. Streams share events and their encodings, but a slow
- * stream may be the last one to keep them in memory. A response is therefore built only when it fits in the memory
- * budget, which limits the memory that the member uses for its clients.
+ * stream may be the last one to keep them in memory. A response is therefore built only when it fits in the member's
+ * share for responses.
  */
 export class WatchSender {
   readonly #options: WatchSenderOptions;
-  readonly #memory: CallMemory | undefined;
-  /** The memory reserved for the response that is being built. */
-  #responseBytes = 0;
-  #backlogBytes = 0;
-  #isDraining = false;
-  #isWaitingForMemory = false;
+  readonly #memory: CallAccount | undefined;
+  readonly #copies: number;
   #isClosed = false;
 
   constructor(options: WatchSenderOptions) {
     this.#options = options;
     this.#memory = options.call.consumer?.memory;
-  }
-
-  /** Whether the memory budget allows this stream to queue more events. */
-  get hasMemoryBudget(): boolean {
-    return !this.#isWaitingForMemory && (this.#memory?.hasBudget(0) ?? true);
-  }
-
-  /**
-   * Sets the size of the stream's queue. While the client is not keeping up, that size counts against the memory
-   * budget, because this stream may soon be the only one that keeps those events in memory.
-   */
-  setBacklog(bytes: number): void {
-    this.#backlogBytes = bytes;
-    if (this.#isDraining) this.#reserve(this.#responseBytes);
+    this.#copies = options.call.consumer?.copies ?? 1;
   }
 
   /**
@@ -86,10 +64,15 @@ export class WatchSender {
     responseOptions: WatchResponseOptions | undefined,
     history?: HistoryHold,
   ): Promise<MissingValue | void> | undefined {
-    if (responseOptions && history) return this.#sendWithPrevious(response, responseOptions, history);
-    if (responseOptions?.wantsFragments || isLargeResponse(response) || this.#memory?.hasBudget(bytes) === false)
-      return this.#sendWithinBudget(response, bytes, responseOptions);
-    return this.#options.call.send(response) ? undefined : this.#waitForDrain();
+    if (responseOptions && history)
+      return this.#thenRelease(this.#sendWithPrevious(response, responseOptions, history));
+    const { call } = this.#options;
+    const hasRoom = bytes <= TINY_BYTES || this.#memory?.response.hasRoom(bytes * this.#copies) !== false;
+    if (responseOptions?.wantsFragments || isLargeResponse(response) || !hasRoom)
+      return this.#thenRelease(this.#sendReserved(response, bytes, responseOptions));
+    if (call.send(response)) return undefined;
+    this.#memory?.response.set(bytes * this.#copies);
+    return this.#thenRelease(call.drained());
   }
 
   close(): void {
@@ -100,14 +83,24 @@ export class WatchSender {
     return this.#isClosed || this.#memory?.isClosed === true;
   }
 
-  async #sendWithinBudget(
+  async #thenRelease(sending: Promise<MissingValue | void>): Promise<MissingValue | void> {
+    try {
+      return await sending;
+    } catch (error) {
+      if (error instanceof DomainError && error.fault === "response-too-large") return error;
+      throw error;
+    } finally {
+      this.#memory?.response.set(0);
+    }
+  }
+
+  async #sendReserved(
     response: WatchResponse,
     bytes: number,
     responseOptions: WatchResponseOptions | undefined,
   ): Promise<void> {
-    if (!this.#tryReserve(bytes)) await this.#waitForMemory(bytes, response);
+    if (!this.#tryReserve(bytes)) await this.#waitForMemory(bytes);
     await this.#sendParts(response, responseOptions);
-    this.#reserve(0);
   }
 
   /**
@@ -138,13 +131,12 @@ export class WatchSender {
         // Send the pending events first. Streams that keep their reservations while they wait for more memory could
         // deadlock.
         await flush();
-        await this.#waitForMemory(group, response);
+        await this.#waitForMemory(group);
         if (this.#isFinished) return;
         group = await load(() => true, from);
       }
       if (typeof group === "string") {
         await flush();
-        this.#reserve(0);
         return group;
       }
       from += group.events.length;
@@ -159,7 +151,7 @@ export class WatchSender {
       } finally {
         group.release();
       }
-      this.#reserve(bytes);
+      this.#memory?.response.set(bytes * this.#copies);
     }
   }
 
@@ -170,7 +162,7 @@ export class WatchSender {
     for (const part of parts) {
       const message = isLargeResponse(part) ? await encodeLargeResponse(node, part) : part;
       if (this.#isFinished) return;
-      if (!call.send(message)) await this.#waitForDrain();
+      if (!call.send(message)) await call.drained();
     }
   }
 
@@ -182,36 +174,15 @@ export class WatchSender {
       : this.#options.node.read(splitFragments(response, fragmentBytes));
   }
 
-  async #waitForDrain(): Promise<void> {
-    this.#isDraining = true;
-    this.#reserve(this.#responseBytes);
-    await this.#options.call.drained();
-    this.#isDraining = false;
-    this.#reserve(this.#responseBytes);
-  }
-
   #tryReserve(bytes: number): boolean {
-    if (this.#memory?.hasBudget(bytes) === false) return false;
-    this.#reserve(this.#responseBytes + bytes);
-    return true;
+    const memory = this.#memory;
+    if (!memory || memory.response.bytes + bytes <= TINY_BYTES) return true;
+    return memory.tryReserveResponse(bytes * this.#copies);
   }
 
-  async #waitForMemory(bytes: number, { events }: WatchResponse): Promise<void> {
-    const newlyCountedEvents = events.filter((event) => !countedEvents.has(event));
-    const countedBytes = totalEventBytes(newlyCountedEvents);
-    for (const event of newlyCountedEvents) countedEvents.add(event);
-    this.#memory?.charge(countedBytes);
-    this.#isWaitingForMemory = true;
-    this.#responseBytes = bytes;
-    await this.#memory?.waitForBudget(bytes);
-    this.#isWaitingForMemory = false;
-    this.#memory?.charge(0 - countedBytes);
-    for (const event of newlyCountedEvents) countedEvents.delete(event);
-  }
-
-  #reserve(responseBytes: number): void {
-    this.#responseBytes = responseBytes;
-    this.#memory?.reserve(responseBytes + (this.#isDraining ? this.#backlogBytes : 0));
+  async #waitForMemory(bytes: number): Promise<void> {
+    this.#memory?.response.set(0);
+    await this.#memory?.reserveResponse(bytes * this.#copies);
   }
 }
 

@@ -1,4 +1,4 @@
-import type { CallMemory } from "../../memory/call-memory.ts";
+import type { CallAccount } from "../../memory/call-account.ts";
 import { IdMap } from "../../base/id-map.ts";
 import { keyUnits, RESPONSE_UNITS } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
@@ -50,7 +50,7 @@ export class WatchStream {
   readonly #queue: WatchQueue;
   readonly #pace: WatchPace;
   readonly #permissions: WatchPermissions;
-  readonly #memory: CallMemory | undefined;
+  readonly #memory: CallAccount | undefined;
   readonly #owner: WatcherOwner = {
     previousValueBytes: (events) => previousValueBytes(this.#node.machine.mvcc, events),
     onBehind: (watcher) => {
@@ -101,8 +101,11 @@ export class WatchStream {
       onBug: (error) => {
         this.#settleClosed(error);
       },
-      onAbandoned: (queueState, reason) =>
-        reason === "compacted" ? this.#onCompacted(queueState) : this.#onUnreadable(queueState),
+      onAbandoned: (queueState, reason) => {
+        if (reason === "compacted") this.#onCompacted(queueState);
+        else if (reason === "unreadable") this.#onUnreadable(queueState);
+        else this.#endWatcher(queueState, watchRefusalReason(reason));
+      },
       checkPermission: (queueState) => this.#checkPermission(queueState),
     });
     call.beforeMove?.((reason, isWanted) => this.#prepareMove(reason, isWanted).catch(this.#settleClosed));
@@ -286,7 +289,7 @@ export class WatchStream {
     const { stats } = this.#node;
     const stop = stats.start(stats.watchSending.progressSeconds);
     // Notifications would pile up for a client that does not read.
-    if (this.#queue.acceptsEvents && !this.#isNotifyingProgress) this.#notifyProgress().catch(this.#settleClosed);
+    if (this.#queue.hasCapacity && !this.#isNotifyingProgress) this.#notifyProgress().catch(this.#settleClosed);
     stop();
   }
 

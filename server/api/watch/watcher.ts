@@ -64,16 +64,20 @@ export class Watcher implements WatchSink {
     return this.#wantsProgress && !this.hasRecentResponse;
   }
 
+  hasMemoryFor(events: readonly Event[], revision: Revision): boolean {
+    return this.#queue.accepts(events, revision);
+  }
+
   deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean {
     this.resumeRevision = revision + 1;
     this.hasRecentResponse = true;
     this.#queue.pushEvents(this.queueState, events, headerRevision);
-    if (!this.#counted) return this.#queue.acceptsEvents;
+    if (!this.#counted) return this.#queue.hasCapacity;
     const source = this.queueState.historyBatch ? "history" : "live";
     const previousBytes =
       source === "history" && this.#wantsPreviousValues ? this.#owner.previousValueBytes(events) : 0;
     this.#counted.countEvents(totalEventBytes(events) + previousBytes, source);
-    return this.#queue.acceptsEvents && (source === "live" || this.#counted.mayReadHistory);
+    return this.#queue.hasCapacity && (source === "live" || this.#counted.mayReadHistory);
   }
 
   /** Stops counting this watcher against the policy's limits. */

@@ -1,7 +1,7 @@
 import { createServer, type RequestListener, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
 import type { ClientGuard } from "../../ports/client-guard.ts";
-import { UNARY_CALL_BYTES } from "../../memory/limits.ts";
+import { UNARY_CALL_BYTES } from "../../memory/client-limits.ts";
 import { estimateHeaderBytes } from "../../rpc/header-bytes.ts";
 import { GrpcServer } from "../grpc-server.ts";
 import { Http1Connections } from "./http1-connections.ts";

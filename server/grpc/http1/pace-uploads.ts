@@ -1,8 +1,8 @@
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { CallAccount } from "../../memory/call-account.ts";
-import { MAX_UNDECLARED_BYTES, TINY_REQUEST_BYTES, UNDECLARED_REQUEST_BYTES } from "../../memory/limits.ts";
-import type { IncomingRequest } from "../../memory/request-reservation.ts";
+import { MAX_UNDECLARED_BYTES, TINY_BYTES, UNDECLARED_REQUEST_BYTES } from "../../memory/client-limits.ts";
+import type { IncomingRequest } from "../../memory/transport.ts";
 import { holdInput } from "../listener/paced-input.ts";
 import { sentBytes } from "../listener/sent-bytes.ts";
 import type { SocketAccounts } from "../listener/socket-accounts.ts";
@@ -16,7 +16,7 @@ export function paceUploads(server: HttpServer, accounts: SocketAccounts): void 
   server.on("connection", (socket: Socket) => connections.set(socket, new ConnectionUploads(socket, accounts)));
   server.on("request", (request, response) => {
     const length = Number(request.headers["content-length"]);
-    if (length > TINY_REQUEST_BYTES) connections.get(request.socket)?.onLargeBody(length, request, response);
+    if (length > TINY_BYTES) connections.get(request.socket)?.onLargeBody(length, request, response);
     else if ("transfer-encoding" in request.headers)
       response.once("close", () => connections.get(request.socket)?.endUndeclared());
   });
@@ -81,7 +81,7 @@ class Upload implements IncomingRequest {
     const { socket, accounts } = connection;
     this.#connection = connection;
     this.#memory = accounts.openCall(socket);
-    if (!this.#memory.reserveRequest(bytes, this)) this.#resumeInput = holdInput(socket);
+    if (!this.#memory.beginUpload(bytes, this)) this.#resumeInput = holdInput(socket);
   }
 
   get isIncomplete(): boolean {

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { TLS_BYTES } from "../../memory/limits.ts";
+import { TLS_BYTES } from "../../memory/client-limits.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import { guardSocket, formatRemoteAddress } from "../../ports/guard-socket.ts";
 import { SHORT_WORK } from "../../scheduling/limits.ts";
@@ -44,7 +44,7 @@ export interface ListenerTls {
 
 /** The part of `SocketAccounts` that counts the memory of a handshake. */
 export interface SetupAccounts {
-  forSocket(socket: Socket): { add(chargedBytes: number, responseBytes: number): void };
+  forSocket(socket: Socket): { charge(bytes: number): void };
   release(socket: Socket): void;
 }
 
@@ -112,13 +112,13 @@ export class ConnectionSetup {
     const remote = formatRemoteAddress(rawSocket);
     const account = this.#handlers.accounts?.forSocket(rawSocket);
     const waitForTimeSlice = (bytes: number): Promise<void> => {
-      account?.add(HANDSHAKE_COPIES * bytes, 0);
+      account?.charge(HANDSHAKE_COPIES * bytes);
       return this.#handshakeQueue.laterStep(rawSocket);
     };
-    account?.add(HANDSHAKE_COPIES * first.length, 0);
+    account?.charge(HANDSHAKE_COPIES * first.length);
     await this.#handshakeQueue.firstStep(rawSocket, first[0] === TLS_HANDSHAKE_RECORD);
     // Node has continued to read during the wait.
-    account?.add(TLS_BYTES + HANDSHAKE_COPIES * (rawSocket.readableLength - first.length), 0);
+    account?.charge(TLS_BYTES + HANDSHAKE_COPIES * (rawSocket.readableLength - first.length));
     if (rawSocket.destroyed) return;
     const socket = tls.accept(rawSocket, ["h2", "http/1.1"], waitForTimeSlice);
     this.track(socket);

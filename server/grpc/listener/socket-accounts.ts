@@ -2,7 +2,7 @@ import type { Socket } from "node:net";
 import { CallAccount } from "../../memory/call-account.ts";
 import { ClientMemory } from "../../memory/client-memory.ts";
 import type { ConnectionAccount } from "../../memory/connection-account.ts";
-import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES } from "../../memory/limits.ts";
+import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES, UNLIMITED } from "../../memory/client-limits.ts";
 import { isRelayed } from "../../rpc/relayed-socket.ts";
 import { isSecure } from "../../rpc/tls-peer.ts";
 import { every } from "../../timers/after.ts";
@@ -18,7 +18,7 @@ export class SocketAccounts {
   /** The number of input bytes that have been processed on each HTTP/1.1 socket. */
   readonly #parsedBytes = new Map<Socket, number>();
 
-  constructor(memory = new ClientMemory({}, { every, nextIteration: setImmediate })) {
+  constructor(memory = new ClientMemory(() => UNLIMITED, { every, nextIteration: setImmediate })) {
     this.memory = memory;
   }
 
@@ -33,14 +33,13 @@ export class SocketAccounts {
 
   /** Opens the account that a new connection has until its protocol is known. `release` closes it. */
   beginSetup(socket: Socket): void {
-    this.memory.markUnfinished(this.forSocket(socket));
+    this.memory.connections.markUnfinished(this.forSocket(socket));
     this.chargeSocketOverhead(socket);
   }
 
   /** Adds the fixed memory overhead of an open connection to the socket's account. */
   chargeSocketOverhead(socket: Socket): void {
-    const bytes = HEAP_FACTOR * SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0);
-    this.forSocket(socket).add(bytes, 0, bytes);
+    this.forSocket(socket).chargeStanding(HEAP_FACTOR * SOCKET_BYTES + (isSecure(socket) ? TLS_BYTES : 0));
   }
 
   /** Closes a socket's account, which releases all bytes that were counted in it. */
@@ -72,9 +71,8 @@ export class SocketAccounts {
     if (previousBytes === undefined) return;
     const parsedBytes = Math.min(socket.bytesRead, previousBytes + bytes);
     this.#parsedBytes.set(socket, parsedBytes);
-    const unsentBytes = Math.min(socket.writableLength, this.memory.maxBytesCountedPerResponse);
     const unparsedBytes = socket.bytesRead - parsedBytes - (isRelayed(socket) ? socket.heldBytes : 0);
-    this.forSocket(socket).setBuffered(unsentBytes, Math.max(unparsedBytes, 0));
+    this.forSocket(socket).setBuffered(socket.writableLength, Math.max(unparsedBytes, 0));
   }
 
   #open(socket: Socket): ConnectionAccount {

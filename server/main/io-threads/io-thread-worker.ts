@@ -42,7 +42,7 @@ const guard = new ProcessGuard({ error: (_, fields = {}) => channel.sendMessage(
 const handlers: ProtocolHandlers = {
   guard,
   accounts: {
-    forSocket: (socket) => ({ add: (bytes) => channel.sendSignal(idOf(socket), Signal.CHARGE, bytes) }),
+    forSocket: (socket) => ({ charge: (bytes) => channel.sendSignal(idOf(socket), Signal.CHARGE, bytes) }),
     // The main thread releases the account when it passes the connection to a handler.
     release: () => undefined,
   },

@@ -4,7 +4,7 @@ import { isBorrowedBuffer, releaseBuffer } from "../../base/buffer-pool.ts";
 import { freeNow } from "../../base/free-now.ts";
 import { isSendBufferFull, sentBytes } from "../../grpc/listener/sent-bytes.ts";
 import { collectYoungAfter } from "../../host/v8/young-collection.ts";
-import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/limits.ts";
+import { POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/client-limits.ts";
 import { after, every, type RunningTimer } from "../../timers/after.ts";
 import type { Channel } from "./channel.ts";
 import { InputThrottle } from "./input-throttle.ts";
@@ -71,7 +71,7 @@ export class Relay {
     });
     this.#reportBacklog();
     Relay.#writing.add(this);
-    Relay.#progressTimer ??= every(CONNECTION_POLL_MS, Relay.#reportProgress);
+    Relay.#progressTimer ??= every(POLL_MS, Relay.#reportProgress);
   }
 
   onSignal(signal: number, value: number): void {

@@ -83,7 +83,7 @@ export class ThreadSocket extends Socket implements RelayedSocket {
         this.sentBytes += value;
         return;
       case Signal.CHARGE:
-        return this.#owner.accounts.forSocket(this).add(value, 0);
+        return this.#owner.accounts.forSocket(this).charge(value);
       case Signal.BACKLOG:
         return this.#setBacklog(value);
       case Signal.END:
@@ -98,7 +98,7 @@ export class ThreadSocket extends Socket implements RelayedSocket {
   }
 
   override _read(): void {
-    this.#held?.account.add(-this.#held.bytes, 0);
+    this.#held?.account.charge(-this.#held.bytes);
     this.#held = undefined;
     if (this.#inputCost < INPUT_CREDIT_STEP) return;
     this.#owner.channel.sendSignal(this.#id, Signal.CREDIT, this.#inputCost + this.#withheldCredit);
@@ -157,13 +157,12 @@ export class ThreadSocket extends Socket implements RelayedSocket {
     // The connection gets a new account when its setup ends.
     if (this.#held?.account !== account) this.#held = { account, bytes: 0 };
     this.#held.bytes += bytes;
-    account.add(bytes, 0);
+    account.charge(bytes);
   }
 
   #setBacklog(bytes: number): void {
-    const change = bytes - this.#backlogBytes;
     this.#backlogBytes = bytes;
-    this.#owner.accounts.forSocket(this).add(change, change);
+    this.#owner.accounts.forSocket(this).setRelayed(bytes);
     this.#continueWrite();
   }
 

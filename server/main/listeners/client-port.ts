@@ -24,7 +24,7 @@ import type { BoundMethod } from "../../rpc/service.ts";
 import { isSecure } from "../../rpc/tls-peer.ts";
 import { bindUrl, groupByAddress } from "./bind-url.ts";
 import { budgetedMemoryBytes } from "../budgeted-memory.ts";
-import { clientAccounts } from "../client-accounts.ts";
+import { MemberClients } from "../member-clients.ts";
 import { IoThread, leastLoaded } from "../io-threads/io-thread.ts";
 import { checkThreads } from "../io-threads/thread-ping.ts";
 import { EarlyConnections } from "./early-connections.ts";
@@ -77,6 +77,7 @@ interface UrlRoles {
 export class ClientPort {
   /** The accounts that track the memory use of client connections, across all URLs. */
   readonly accounts: SocketAccounts;
+  readonly clients: MemberClients;
   readonly #config: Config;
   readonly #logger: Logger;
   readonly #guard: ProcessGuard;
@@ -99,7 +100,8 @@ export class ClientPort {
     this.#config = config;
     this.#logger = logger;
     this.#guard = guard;
-    this.accounts = clientAccounts(budgetedMemoryBytes(config.ioThreads), logger);
+    this.clients = new MemberClients(budgetedMemoryBytes(config.ioThreads), logger);
+    this.accounts = this.clients.accounts;
     const { clientConnections } = computeMaxConnections(openFilesMax(), config.ioThreads);
     this.#connectionLimiter = new ConnectionLimiter(clientConnections, () => {
       logger.warn("too many client connections; refusing new ones. To allow more, raise the open file limit", {

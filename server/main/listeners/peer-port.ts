@@ -13,7 +13,7 @@ import { SocketAccounts } from "../../grpc/listener/socket-accounts.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { openFilesMax } from "../../host/open-files-max.ts";
 import { ClientMemory } from "../../memory/client-memory.ts";
-import { MAX_PEER_HANDSHAKE_BYTES } from "../../memory/limits.ts";
+import { MAX_PEER_HANDSHAKE_BYTES, UNLIMITED } from "../../memory/client-limits.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { sendError } from "../../transport/http-exchange.ts";
@@ -42,7 +42,7 @@ export class PeerPort {
   readonly #guard: ClientGuard;
   readonly #connectionLimiter: ConnectionLimiter;
   readonly #handshakeAccounts = new SocketAccounts(
-    new ClientMemory({ maxTransitBytes: MAX_PEER_HANDSHAKE_BYTES }, nodeClock),
+    new ClientMemory(() => ({ ...UNLIMITED, maxInputBytes: MAX_PEER_HANDSHAKE_BYTES }), nodeClock),
   );
   readonly #listeners: SharedListener[] = [];
   readonly #server = createServer(PEER_SERVER_OPTIONS);

@@ -38,6 +38,7 @@ export interface HistorySources {
   readonly pins: Pins;
   readonly workQueue: WorkQueue;
   readonly records: RecordSource;
+  readonly heldEventBytes: number;
 }
 
 /** A watcher that is behind. The pass advances its `minRevision`. */
@@ -69,7 +70,7 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
   readonly #owner: PassOwner<Watcher>;
   readonly #machine: Replica["machine"];
   readonly #reading: Set<Watcher>;
-  readonly #held = new HeldEvents<Watcher>();
+  readonly #held: HeldEvents<Watcher>;
   /** Whether a delivery has left a sink unready since the last check of the sinks. */
   #hasBusySink = false;
 
@@ -78,6 +79,7 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
     this.#owner = owner;
     this.#machine = sources.replica.machine;
     this.#reading = new Set(watchers);
+    this.#held = new HeldEvents(sources.heldEventBytes);
   }
 
   async run(): Promise<void> {
@@ -281,6 +283,10 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
 
   readonly #deliver = (watcher: Watcher, events: readonly Event[], revision: Revision): void => {
     if (!this.#reading.has(watcher)) return;
+    if (watcher.sink.hasMemoryFor?.(events, revision) === false) {
+      advance([watcher], revision);
+      return this.#leave(watcher);
+    }
     watcher.minRevision = revision + 1;
     this.#held.add(watcher, events);
     if (!watcher.sink.deliver(events, revision, this.#machine.mvcc.currentRevision)) this.#leave(watcher);

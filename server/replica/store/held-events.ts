@@ -3,8 +3,6 @@ import type { Slices } from "../../base/slices.ts";
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 
-/** The memory of the events that the sinks of one pass may hold before they have to send them. */
-const MAX_HELD_BYTES = 32 * 1024 * 1024;
 /** The memory of an event's objects, which the watchers of the same keys share. */
 const EVENT_BYTES = 300;
 /** The memory of an event's place in one watcher's list, including the list's spare capacity. */
@@ -23,8 +21,15 @@ export class HeldEvents<Watcher> {
   #lastEvents: readonly Event[] | undefined;
   #lastBytes = 0;
 
+  readonly #maxBytes: number;
+
+  /** The sinks must send their events once those take `maxBytes`. */
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
+  }
+
   get isFull(): boolean {
-    return this.#totalBytes >= MAX_HELD_BYTES;
+    return this.#totalBytes >= this.#maxBytes;
   }
 
   add(watcher: Watcher, events: readonly Event[]): void {

@@ -1,9 +1,9 @@
 import { DomainError } from "../../base/domain-error.ts";
 import { resolveDeferred, type Deferred } from "../../mvcc/deferred.ts";
-import { SMALL_RESPONSE_BYTES } from "../../memory/limits.ts";
+import { SMALL_BYTES } from "../../memory/client-limits.ts";
 import type { Fetching, FetchRequest } from "../../mvcc/fetching.ts";
 import type { RevisionKey } from "../../backend/revision.ts";
-import type { ResponseBudget } from "../../memory/response-budget.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { Pins } from "../../base/pins.ts";
 import { failAsDamaged } from "../../ports/damage-error.ts";
 import type { RecordFetcher } from "./record-fetcher.ts";
@@ -11,6 +11,9 @@ import type { RequestContext } from "../proposals.ts";
 import type { Store } from "../../backend/store.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { WorkQueue } from "../../scheduling/work-queue.ts";
+
+/** A read that waits for memory holds compactions and snapshot installations back for this long. */
+export const MAX_PINNED_WAIT_MS = 20_000;
 
 /**
  * A group of reads that share one pin, which keeps compactions from deleting rows. The reads see the same data as long
@@ -43,14 +46,14 @@ export class StoreReader {
   readonly #replica: Replica;
   readonly #pins: Pins;
   readonly #workQueue: WorkQueue;
-  readonly #budget: ResponseBudget;
+  readonly #clock: Clock;
   readonly #fetcher: RecordFetcher;
 
-  constructor(replica: Replica, pins: Pins, workQueue: WorkQueue, budget: ResponseBudget, fetcher: RecordFetcher) {
+  constructor(replica: Replica, pins: Pins, workQueue: WorkQueue, clock: Clock, fetcher: RecordFetcher) {
     this.#replica = replica;
     this.#pins = pins;
     this.#workQueue = workQueue;
-    this.#budget = budget;
+    this.#clock = clock;
     this.#fetcher = fetcher;
   }
 
@@ -60,27 +63,17 @@ export class StoreReader {
    * memory.
    */
   run<T>(work: Fetching<T>, context?: RequestContext): T | Promise<T> {
-    // Even small responses add up if the client does not read them.
-    const wait =
-      context?.consumer?.hasSendBacklog === true ? this.reserveMemory(context, SMALL_RESPONSE_BYTES) : undefined;
-    return wait ? wait.then(() => this.#beginRead(work, context)) : this.#beginRead(work, context);
-  }
-
-  /**
-   * Reserves memory for a response. Returns undefined if the memory is available immediately, and a promise otherwise.
-   * The response to a write that has already been applied never waits.
-   */
-  reserveMemory({ consumer, isWriteApplied }: RequestContext, bytes: number): Promise<void> | undefined {
-    if (!consumer) return undefined;
-    if (isWriteApplied !== true) return this.#budget.reserve(consumer, bytes);
-    this.#budget.reserveUnconditionally(consumer, bytes);
-    consumer.memory?.chargeUntilEncoded(bytes);
-    return consumer.memory?.isClosed === true ? Promise.reject(new DomainError("canceled")) : undefined;
-  }
-
-  #beginRead<T>(work: Fetching<T>, context: RequestContext | undefined): T | Promise<T> {
-    const step = work.next();
+    let step = work.next();
+    while (!step.done && tryReserveSmall(step.value, context)) step = work.next();
     return step.done ? step.value : this.#continueRead(work, step, context);
+  }
+
+  /** Reserves memory for a response. Returns undefined if the memory is available immediately, and a promise otherwise. */
+  reserveMemory({ consumer }: RequestContext, bytes: number): Promise<void> | undefined {
+    const memory = consumer?.memory;
+    return memory?.reserveResponse(bytes * (consumer?.copies ?? 1))?.then(() => {
+      if (memory.isClosed) throw new DomainError("canceled");
+    });
   }
 
   /** Builds the response of an applied entry, and fetches the stored values that it needs, such as `prev_kv`. */
@@ -119,14 +112,14 @@ export class StoreReader {
     const reserve = async (bytes: number): Promise<void> => {
       const wait = context && this.reserveMemory(context, bytes);
       if (!wait) return;
-      // Release the pin while waiting, so that a slow client cannot block a compaction. If a compaction or a snapshot
-      // installation happens in the meantime, the read fails.
-      unpin();
-      try {
-        await wait;
-      } finally {
-        unpin = this.#pins.pin();
-      }
+      let isPinned = true;
+      const timer = this.#clock.after(MAX_PINNED_WAIT_MS, () => {
+        isPinned = false;
+        unpin();
+      });
+      await wait.finally(() => timer.cancel());
+      if (isPinned) return;
+      unpin = this.#pins.pin();
       if (this.#replica.machine !== machine || machine.mvcc.compactRevision !== compactRevision)
         throw new DomainError("too-many-requests");
     };
@@ -146,6 +139,10 @@ export class StoreReader {
     let canSkipYield = false;
     while (!step.done) {
       const fetchRequest = step.value;
+      if (tryReserveSmall(fetchRequest, reserve && context)) {
+        step = work.next();
+        continue;
+      }
       const records =
         typeof fetchRequest === "object" ? await this.fetch(fetchRequest, store).catch(failAsDamaged) : undefined;
       // A read reserves memory twice in a row: for its records, and then for its response. Both reservations happen in
@@ -159,4 +156,11 @@ export class StoreReader {
     }
     return step.value;
   }
+}
+
+/** Grants a request for a few bytes, so that its read continues without a pause. Returns false for any other request. */
+function tryReserveSmall(request: FetchRequest, context: RequestContext | undefined): boolean {
+  if (typeof request !== "number" || request > SMALL_BYTES) return false;
+  const consumer = context?.consumer;
+  return request === 0 || consumer?.memory?.response.tryGrow(request * consumer.copies) !== false;
 }

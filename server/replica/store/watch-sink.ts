@@ -3,6 +3,8 @@ import type { Event } from "../../proto/gen/kv_pb.js";
 
 /** The receiver of a watcher's events. */
 export interface WatchSink {
+  /** Called before `deliver`. If it returns false, the watcher reads these events from history once the sink is ready. */
+  hasMemoryFor?(events: readonly Event[], revision: Revision): boolean;
   /**
    * Delivers all matching events of one revision, in order. For live events, `headerRevision` is the revision of the
    * events. For events from history, it is the store's current revision. Returns false to pause delivery. The watcher

@@ -71,8 +71,9 @@ class Watcher implements WatchHandle, HubWatcher {
   }
 
   deliver(events: readonly Event[], revision: Revision): void {
-    this.minRevision = revision + 1;
-    if (!this.sink.deliver(events, revision, revision)) this.#owner.markUnsynced(this);
+    const isAccepted = this.sink.hasMemoryFor?.(events, revision) !== false;
+    this.minRevision = isAccepted ? revision + 1 : revision;
+    if (!isAccepted || !this.sink.deliver(events, revision, revision)) this.#owner.markUnsynced(this);
   }
 
   deferToHistory(revision: Revision): void {

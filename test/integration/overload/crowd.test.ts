@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
@@ -66,6 +67,8 @@ test.each([
   await sleep(5000);
   expect([cuts(controller), cuts(agents)]).toEqual([0, 0]);
   expect((await fetch(`${metricsUrl}/livez`)).status).toBe(200);
+  const metrics = await (await fetch(`${metricsUrl}/metrics`)).text();
+  expect(seriesValue(metrics, "kvorum_client_connections_refused_total")).toBeGreaterThan(0);
   const administrator = await arrive(2, () => "127.0.0.1");
   expect(served(administrator)).toBe(2);
 

@@ -4,11 +4,18 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
 import { MessageReader } from "../../../server/grpc/message-reader.ts";
-import { KV, Maintenance, Watch, WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import {
+  Compare_CompareTarget,
+  KV,
+  Maintenance,
+  Watch,
+  WatchResponseSchema,
+} from "../../../server/proto/gen/rpc_pb.js";
 import { GreedyHost, rawCall } from "../../support/network/greedy-host.ts";
 import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
+import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 import {
   DEFERRABLE_LOADS,
   NON_DEFERRABLE_LOADS,
@@ -30,11 +37,11 @@ const MAX_GROWTH_MEGABYTES = 500;
  */
 const OBSERVED_CPU_SECONDS = 10;
 
-async function startSmallMember(greedyAddress?: string) {
+async function startSmallMember(greedyAddress?: string, wrapper = SMALL_MACHINE) {
   const cluster = await startCluster({
     binary: serverBinary("kvorum"),
     size: 1,
-    wrapper: () => SMALL_MACHINE,
+    wrapper: () => wrapper,
   });
   const [member] = cluster.members;
   if (!member) throw new Error("the cluster has no member");
@@ -119,7 +126,7 @@ test("watchers that read get every event while others do not read, even if the e
 });
 
 test("watchers of a large deletion share one copy of its previous values, whatever their ranges and options", async () => {
-  const { member } = await startSmallMember();
+  const { member } = await startSmallMember(undefined, reportedMemoryLimit(4096));
   const [keyCount, valueBytes] = [100, MEGABYTE];
   for (let i = 0; i < keyCount; i++) await member.client.put(`k${String(100 + i)}`, "x".repeat(valueBytes), 60_000);
   const [key, rangeEnd] = [Buffer.from("k"), Buffer.from("l")];
@@ -149,6 +156,42 @@ test("watchers of a large deletion share one copy of its previous values, whatev
   await member.client.call(KV.method.deleteRange, { key, rangeEnd }, 60_000);
   expect(Math.min(...(await Promise.all(received)))).toBeGreaterThan(keyCount * valueBytes);
   expect(peakBytes - before).toBeLessThan(2 * keyCount * valueBytes);
+});
+
+test("a watcher whose previous values can never fit ends with the limit, and its stream goes on", async () => {
+  const { member } = await startSmallMember();
+  for (let i = 0; i < 70; i++) await member.client.put(`k${String(i)}`, "x".repeat(MEGABYTE), 60_000);
+  const keys = { key: Buffer.from("k"), rangeEnd: Buffer.from("l") };
+  const { header } = await member.client.call(KV.method.deleteRange, keys, 60_000);
+  const session = connect(member.clientUrl);
+  onTestFinished(() => session.destroy());
+  const stream = session.request({ ":method": "POST", ":path": WATCH.path, "content-type": "application/grpc" });
+  for (const prevKv of [true, false]) {
+    const value = { ...keys, startRevision: header?.revision, prevKv };
+    stream.write(rawCall(Watch.method.watch, { requestUnion: { case: "createRequest", value } }).body);
+  }
+  const [reader, outcomes] = [new MessageReader(MEGABYTE), []];
+  stream.on("data", (chunk) =>
+    reader.read(chunk, (message) => {
+      const { watchId, created, events, cancelReason } = fromBinary(WatchResponseSchema, message);
+      if (!created) outcomes[Number(watchId)] = cancelReason || events.length;
+    }),
+  );
+  await expect
+    .poll(() => outcomes)
+    .toEqual([expect.stringMatching(/ResourceExhausted.*larger than max \(70\d{6} vs/), 70]);
+});
+
+test("300 stale updates of 1 MB at a time on one connection all return the current value", async () => {
+  const { member } = await startSmallMember();
+  await putLarge(member.client, 1);
+  const compare = [{ key: KEY, target: Compare_CompareTarget.MOD, targetUnion: { case: "modRevision", value: 1n } }];
+  const update = { compare, failure: [{ request: { case: "requestRange", value: { key: KEY } } }] };
+  const readLength = async () => {
+    const { responses } = await member.client.call(KV.method.txn, update, 120_000);
+    return responses[0].response.value.kvs[0].value.length;
+  };
+  expect(new Set(await Promise.all(Array.from({ length: 300 }, readLength)))).toEqual(new Set([MEGABYTE]));
 });
 
 /** Watches for `count` events and formats each as the revision of its previous value, `>`, and its own revision. */

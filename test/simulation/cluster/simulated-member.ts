@@ -315,8 +315,8 @@ export class SimulatedMember {
       corruptCheckMs: undefined,
       compactHashCheckMs: undefined,
       valueCacheBytes: 2000,
-      responseBudgetBytes: 100_000,
-      maxResponseBytes: 100_000_000,
+      rateWaitBytes: 100_000,
+      heldEventBytes: 32 * 1024 * 1024,
       simpleTokenTtlMs: 300_000,
       ...this.#world.config,
     };

@@ -20,7 +20,7 @@ const MAX_SILENCE_MS = 3300;
 /** HAProxy in HTTP mode stops reading a whole connection while one of its streams waits for memory. */
 export async function checkHaproxyUploads(verdicts: Verdicts, binary: ServerBinary): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const options = { binary, size: 1, wrapper: () => reportedMemoryLimit(512) };
+  const options = { binary, size: 1, wrapper: () => reportedMemoryLimit(256) };
   const cluster = stack.adopt(await Cluster.create(options), (created) => created.destroy());
   await cluster.start();
   const [port] = await freePorts(1);
@@ -55,6 +55,6 @@ listen grpc
     await client.range({ key: Buffer.from("other"), serializable: true }, TIMEOUT_MS);
     longestMs = Math.max(longestMs, performance.now() - startMs);
   }
-  verdicts.check(failed === 0, `${failed} of ${PUTS} puts of 1 MB on one connection fail with 512 MiB`);
+  verdicts.check(failed === 0, `${failed} of ${PUTS} puts of 1 MB on one connection fail with 256 MiB`);
   verdicts.check(longestMs < MAX_SILENCE_MS, `a read on that connection waits for at most ${longestMs.toFixed(0)} ms`);
 }

@@ -5,9 +5,6 @@ import { limitRates } from "../../../server/api/policy/limit-rates.ts";
 import { LIMITED_OPERATIONS } from "../../../server/api/policy/limited-operations.ts";
 import { RequestLimiter } from "../../../server/api/policy/request-limiter.ts";
 import { ANONYMOUS_CALLER } from "../../../server/auth/caller.ts";
-import { CallAccount } from "../../../server/memory/call-account.ts";
-import { ClientMemory } from "../../../server/memory/client-memory.ts";
-import { SMALL_RESPONSE_BYTES } from "../../../server/memory/limits.ts";
 import type { Node } from "../../../server/node/node.ts";
 import { AccountTable } from "../../../server/policy/account-table.ts";
 import type { ActivePolicy } from "../../../server/policy/active-policy.ts";
@@ -16,32 +13,28 @@ import { KV, Lease, RangeRequestSchema, RangeResponseSchema } from "../../../ser
 import { Election } from "../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
 import type { BoundMethod } from "../../../server/rpc/service.ts";
-import { ManualClock } from "../../support/time/manual-clock.ts";
 import { bytes } from "../../support/storage/test-machine.ts";
+import { testMemory } from "../memory/test-memory.ts";
 
 const BUDGET_BYTES = 1024 * 1024;
 
+const handle = () => create(RangeResponseSchema);
+
 /** Wraps a Range method, and calls it as the transports do. */
 function setUp() {
-  const clock = new ManualClock();
-  const memory = new ClientMemory({ responseBudgetBytes: BUDGET_BYTES, maxTransitBytes: 4 * BUDGET_BYTES }, clock);
-  const connection = memory.open({ host: "h", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
+  const { memory, clock, connect } = testMemory();
+  const connection = connect();
   const accounts = new AccountTable(parsePolicy({ limits: [{ eachUnder: "/", requestsPerSecond: 1 }] }).limits);
   const machine = { mvcc: { index: { get: () => undefined } } };
-  const node = { clock, config: { responseBudgetBytes: BUDGET_BYTES }, machine } as unknown as Node;
+  const node = { clock, config: { rateWaitBytes: BUDGET_BYTES }, machine } as unknown as Node;
   const access = { isEnabled: false, caller: () => ANONYMOUS_CALLER, shareChecks: (call) => call } as unknown as Access;
   const limiter = new RequestLimiter(node, access, { accounts } as ActivePolicy);
-  const reservations: number[] = [];
-  const handle = (_request: unknown, call: { consumer: { memory: CallAccount } }) => {
-    reservations.push(call.consumer.memory.reservedBytes);
-    return create(RangeResponseSchema);
-  };
   const path = "/etcdserverpb.KV/Range";
   const [method] = limitRates(node, limiter, [
     { kind: "unary", name: "Range", path, handle } as unknown as BoundMethod,
   ]);
   const get = (key: string, heldBytes = 4096) => {
-    const account = new CallAccount(memory, connection);
+    const account = connection.call();
     const listeners: (() => void)[] = [];
     const call = {
       metadata: () => undefined,
@@ -49,7 +42,7 @@ function setUp() {
       consumer: { memory: account },
     };
     account.charge(heldBytes);
-    expect(account.reserveForHandler(method!)).toBeUndefined();
+    account.request.set(heldBytes);
     const result: unknown = method!.handle(create(RangeRequestSchema, { key: bytes(key) }) as never, call as never);
     const isWaiting = result instanceof Promise;
     if (!isWaiting) account.close();
@@ -59,26 +52,25 @@ function setUp() {
     );
     return { isWaiting, outcome, cancel: () => listeners.forEach((run) => run()) };
   };
-  return { clock, memory, get, reservations };
+  return { clock, memory, get };
 }
 
-test("waiting reads hold no part of the budget for responses, and reserve it again before they run", async () => {
-  const { clock, memory, get, reservations } = setUp();
+test("waiting requests hold no part of the share for requests", async () => {
+  const { clock, memory, get } = setUp();
   const [, second] = Array.from({ length: 100 }, () => get("/a/x"));
-  expect(memory.ledger.responseBytes).toBe(0);
+  expect(memory.requests.usedBytes).toBe(0);
   expect(get("/b/x").isWaiting).toBe(false);
   clock.advance(1000);
   expect(await second!.outcome).toBe("done");
-  expect(reservations).toEqual([SMALL_RESPONSE_BYTES, SMALL_RESPONSE_BYTES, SMALL_RESPONSE_BYTES]);
 });
 
 test("a canceled request leaves at once, and makes space for another in the memory for waiting requests", async () => {
   const { get } = setUp();
-  const [, waiting, refused] = Array.from({ length: 3 }, () => get("/a/x", BUDGET_BYTES / 3));
+  const [, waiting, refused] = Array.from({ length: 3 }, () => get("/a/x", BUDGET_BYTES * 0.4));
   expect(await refused!.outcome).toBe("rate-limited");
   waiting!.cancel();
   expect(await waiting!.outcome).toBe("canceled");
-  const next = get("/a/x", BUDGET_BYTES / 3);
+  const next = get("/a/x", BUDGET_BYTES * 0.4);
   next.cancel();
   expect(await next.outcome).toBe("canceled");
 });

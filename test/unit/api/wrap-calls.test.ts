@@ -45,7 +45,7 @@ function setUp(limits?: readonly object[]) {
     raftStatus: { term: 2 },
     leadership: { leader: 1n },
     impairment: new Impairment(clock, silentLogger),
-    config: { responseBudgetBytes: 2 ** 20, redirectsClients: true, tickMs: 100, electionTicks: 10 },
+    config: { rateWaitBytes: 2 ** 20, redirectsClients: true, tickMs: 100, electionTicks: 10 },
     logins: { userOf: (token) => (counts.resolutions++, tokens.get(token)) },
     read: (work) => member.run(work),
     resolve: (response) => member.resolve(response),

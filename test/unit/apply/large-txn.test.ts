@@ -43,7 +43,7 @@ test("the response to a long transaction is built, measured and encoded in slice
   const measured = runCounted(member, built.result.measure());
   const encoded = runCounted(member, built.result.encode(false));
   expect([measured.result, Buffer.compare(built.result.takeEncoded(), expected)]).toEqual([expected.length, 0]);
-  expect([built.pauses, measured.pauses, encoded.pauses]).toEqual([3, 3, 6]);
+  expect([built.pauses, measured.pauses, encoded.pauses]).toEqual([3, 3, 7]);
 });
 
 test("the check of a deletion's size finds the deletion after many other operations, and lets other work run", () => {

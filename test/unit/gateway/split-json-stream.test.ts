@@ -1,6 +1,6 @@
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
-import type { CallMemory } from "../../../server/memory/call-memory.ts";
+import type { CallAccount } from "../../../server/memory/call-account.ts";
 import { splitJsonStream } from "../../../server/gateway/split-json-stream.ts";
 
 /**
@@ -10,7 +10,7 @@ import { splitJsonStream } from "../../../server/gateway/split-json-stream.ts";
  */
 async function read(pieces: readonly string[]): Promise<{ values: number; chargedBytes: number; iterations: number }> {
   let [chargedBytes, iterations] = [0, 0];
-  const memory = { charge: (bytes: number) => void (chargedBytes += bytes) } as CallMemory;
+  const memory = { charge: (bytes: number) => void (chargedBytes += bytes) } as CallAccount;
   let iterationCounter = setImmediate(function count() {
     iterations++;
     iterationCounter = setImmediate(count);

@@ -307,7 +307,7 @@ test("sends grpc-go's too_many_pings GOAWAY to a client that pings too often", a
 
 test("counts the memory of requests and responses only while their calls hold them", async () => {
   const accounts = new SocketAccounts();
-  const { ledger } = accounts.memory;
+  const { memory } = accounts;
   let readCount = 0;
   const watch: Handlers["watch"] = async ({ requests }) => {
     for await (const _ of requests) readCount++;
@@ -322,14 +322,14 @@ test("counts the memory of requests and responses only while their calls hold th
   // The handler's loop still references one request, and a small request may be a view of a large one's buffer.
   watching.write(framed(new Uint8Array()));
   await expect.poll(() => readCount).toBe(11);
-  expect(Math.floor(ledger.chargedBytes / key.length)).toBe(1);
+  expect(Math.floor(memory.inputBytes / key.length)).toBe(1);
   const halfSent = call(session, "/etcdserverpb.KV/Put");
   halfSent.write(put({ key }).subarray(0, 100_000));
-  await expect.poll(() => ledger.chargedBytes).toBeGreaterThan(300_000);
+  await expect.poll(() => memory.inputBytes).toBeGreaterThan(300_000);
   const unread = call(session, "/etcdserverpb.KV/Put").end(put({ key }));
-  await expect.poll(() => ledger.responseBytes).toBeGreaterThan(200_000);
+  await expect.poll(() => memory.responses.usedBytes).toBeGreaterThan(200_000);
   for (const stream of [watching, halfSent, unread]) stream.close(constants.NGHTTP2_CANCEL);
-  await expect.poll(() => [ledger.chargedBytes, ledger.responseBytes]).toEqual([0, 0]);
+  await expect.poll(() => [memory.inputBytes, memory.responses.usedBytes]).toEqual([0, 0]);
 });
 
 const readOneRequest: Handlers["watch"] = async ({ requests }) => void (await requests[Symbol.asyncIterator]().next());

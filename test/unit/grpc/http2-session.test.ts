@@ -33,11 +33,8 @@ function newSession() {
   const socket = Object.assign(new PassThrough(), { write: ({ length }: Uint8Array) => writes.push(length) > 0 });
   const events = new ConnectionWithoutSocket();
   const accounts = {
-    memory: {
-      maxBytesCountedPerResponse: Infinity,
-      requests: { holdsBack: () => false, grantWideWindows: () => false },
-    },
-    forSocket: () => ({ unsentBytes: 0, setBuffered: () => {} }),
+    memory: { uploads: { holdsBack: () => false, grantWideWindows: () => false } },
+    forSocket: () => ({ bufferedBytes: 0, setBuffered: () => {} }),
   };
   const guarded = vi.fn<(task: () => void) => void>((task) => task());
   const session = new Http2Session({

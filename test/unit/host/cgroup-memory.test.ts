@@ -25,6 +25,6 @@ test.each([
   ["a service without a limit", V2, { "etcd.slice/etcd.service/memory.max": "max\n" }, Infinity],
   ["a system without cgroups", "", {}, Infinity],
 ])("finds the limit of %s", (_, groups, files, limit) => {
-  const read = (path) => (path === "/proc/self/cgroup" ? groups : (files[path.replace("/sys/fs/cgroup/", "")] ?? ""));
+  const read = (path) => (path.endsWith("self/cgroup") ? groups : (files[path.replace("/sys/fs/cgroup/", "")] ?? ""));
   expect(cgroupMemoryLimit(read)).toBe(limit);
 });

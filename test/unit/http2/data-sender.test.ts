@@ -6,17 +6,16 @@ import { HeaderEncoder } from "../../../server/http2/header-encoder.ts";
 import { Output } from "../../../server/http2/output.ts";
 import { Stream } from "../../../server/http2/stream.ts";
 
-test.each([100, 3000])("a message of %i parts counts as one response, and is sent in order", (partCount) => {
+test.each([100, 3000])("a message of %i parts counts with the overhead of each, and is sent in order", (partCount) => {
   const output = new Output();
   const sender = new DataSender(output, new HeaderEncoder(), { onSent: () => undefined, onEnd: () => undefined });
-  sender.maxCountedBytes = 5000;
   const stream = new Stream(1, 0, 0);
   const parts = Array.from({ length: partCount }, (_, index) => Uint8Array.of(index >> 8, index & 0xff));
   sender.send(stream, Uint8Array.of(7));
   sender.sendAll(stream, parts, 2 * partCount);
-  expect(sender.queueMemoryBytes).toBe(5000);
+  expect(sender.queueMemoryBytes).toBe(201 + 202 * partCount);
   sender.adjustWindow(stream, 10_000);
   sender.pump();
   expect(concatBytes(output.take()).subarray(FRAME_HEADER_BYTES)).toEqual(concatBytes([Uint8Array.of(7), ...parts]));
-  expect([sender.queuedBytes, sender.queueMemoryBytes]).toEqual([0, 0]);
+  expect([stream.queuedBytes, sender.queueMemoryBytes]).toEqual([0, 0]);
 });

@@ -1,158 +1,175 @@
-import { setImmediate as nextIteration } from "node:timers/promises";
-import { beforeEach, expect, test, vi } from "vitest";
-import { CallAccount } from "../../../server/memory/call-account.ts";
-import { ClientMemory } from "../../../server/memory/client-memory.ts";
-import type { ConnectionAccount } from "../../../server/memory/connection-account.ts";
-import { CONNECTION_POLL_MS } from "../../../server/memory/limits.ts";
-import type { Timer } from "../../../server/ports/clock.ts";
-import type { BoundMethod } from "../../../server/rpc/service.ts";
-import { ManualClock } from "../../support/time/manual-clock.ts";
+import { expect, test, vi } from "vitest";
+import { MB, testMemory } from "./test-memory.ts";
 
-const MB = 1_000_000;
-/**
- * Tracks the memory that the server holds for its clients. Unsent responses count against the response budget, which is
- * divided into shares for hosts and connections. Above `maxTransitBytes`, connections are evicted.
- */
-let memory: ClientMemory;
-let clock: ManualClock;
+const LIMITS = { requestBytes: 100 * MB, responseBytes: 100 * MB, maxInputBytes: 400 * MB };
 
-beforeEach(() => {
-  clock = new ManualClock();
-  clock.nowMs = 0;
-  memory = new ClientMemory({ responseBudgetBytes: 100 * MB, maxTransitBytes: 400 * MB }, clock);
-});
-
-function connect(host: string, unsentBytes = 0, bytesPerSecond = 0) {
-  const state = { isEvicted: false };
-  const sentBytes = (): number => (clock.nowMs / 1000) * bytesPerSecond;
-  const close = (): void => void (state.isEvicted = true);
-  const account = memory.open({ host, receivedBytes: () => 0, sentBytes, close });
-  account.setBuffered(unsentBytes, 0);
-  return Object.assign(state, { account, call: () => new CallAccount(memory, account) });
+/** Gives a connection a response that it has not read. */
+function withUnsent(connection, bytes) {
+  connection.call().response.set(bytes);
+  connection.setBuffered(bytes, 0);
+  return connection;
 }
 
-function advanceSeconds(seconds: number): void {
-  clock.advance(seconds * 1000);
-}
-
-test("a connection that fills the response budget must wait, and other hosts and connections keep their shares", () => {
-  const [greedy, neighbor, otherHost] = [connect("a", 100 * MB), connect("a"), connect("b")];
-  expect([greedy, neighbor, otherHost].map(({ call }) => call().hasBudget(MB))).toEqual([false, true, true]);
-  expect(otherHost.call().hasBudget(51 * MB)).toBe(false);
+test("a client may stop reading as long as no call waits for its memory", () => {
+  const { connect, clock } = testMemory(LIMITS);
+  const paused = withUnsent(connect(), 99 * MB);
+  clock.advance(3_600_000);
+  expect(paused.isClosed).toBe(false);
 });
 
-test("only the waiting calls that fit in the budget resume, and a finished call reserves nothing", async () => {
-  const { account, call } = connect("a", 100 * MB);
-  const calls = [call(), call(), call(), call()];
-  const resumed: number[] = [];
-  for (const [index, callAccount] of calls.entries())
-    void callAccount.waitForBudget(MB).then(() => resumed.push(index));
-  calls[1]?.close();
-  account.setBuffered(98 * MB, 0);
-  await nextIteration();
-  expect(resumed).toEqual([1, 0, 2]);
+test("while a call waits, a stalled client is closed after 5 s, but a slow or small one is not", async () => {
+  const { connect, pass } = testMemory(LIMITS);
+  const clients = [
+    withUnsent(connect("a"), 60 * MB),
+    withUnsent(connect("a", 2000), 60 * MB),
+    withUnsent(connect("a"), MB),
+  ];
+  void clients[1].call().reserveResponse(MB);
+  await pass(4750);
+  expect(clients[0].isClosed).toBe(false);
+  await pass(250);
+  expect(clients.map(({ isClosed }) => isClosed)).toEqual([true, false, false]);
 });
 
-test("a client may stop reading as long as the budget is not full", () => {
-  const paused = connect("a", 99 * MB);
-  advanceSeconds(3600);
-  expect(paused.isEvicted).toBe(false);
+test("many stalled clients that each hold little are closed until they hold a quarter of the share", async () => {
+  const { connect, pass } = testMemory(LIMITS);
+  const stalled = Array.from({ length: 100 }, (_, host) => withUnsent(connect(String(host)), MB));
+  const client = connect();
+  for (let count = 0; count < 200; count++) void client.call().reserveResponse(MB);
+  await pass(5000);
+  expect(stalled.filter(({ isClosed }) => !isClosed)).toHaveLength(25);
+});
+
+test("a stalled client that has the overdraft is closed when another host waits for it", async () => {
+  const { connect, pass } = testMemory(LIMITS);
+  const [stalled, other] = [connect("a"), connect("b").call()];
+  expect(stalled.call().reserveResponse(150 * MB)).toBeUndefined();
+  stalled.setBuffered(150 * MB, 0);
+  void other.reserveResponse(150 * MB);
+  await pass(5000);
+  expect([stalled.isClosed, other.response.bytes]).toEqual([true, 150 * MB]);
 });
 
 test.each([
-  [5, true],
-  [30, false],
+  [0, true],
+  [2000, false],
 ])(
-  "with a full budget, a stalled client is evicted after %i s, but a slow or small one is not",
-  (timeoutSeconds, hasWaitingCall) => {
-    const [stalled, slow, small] = [connect("a", 60 * MB), connect("a", 60 * MB, 2000), connect("a", MB)];
-    if (hasWaitingCall) void slow.call().waitForBudget(MB);
-    advanceSeconds(timeoutSeconds - 1);
-    expect(stalled.isEvicted).toBe(false);
-    advanceSeconds(1);
-    expect([stalled.isEvicted, slow.isEvicted, small.isEvicted]).toEqual([true, false, false]);
+  "a stream with the overdraft that takes %i bytes per second on a busy connection is canceled: %s",
+  async (rate, isCanceled) => {
+    const { connect, pass } = testMemory(LIMITS);
+    const client = connect("a", MB);
+    const [holder, other] = [client.call(), connect("b").call()];
+    holder.output = { blockedBytes: 150 * MB, abort: () => holder.close() };
+    for (const call of [holder, other]) void call.reserveResponse(150 * MB);
+    await pass(10_000, () => (holder.output.blockedBytes -= rate / 4));
+    expect([holder.isClosed, client.isClosed]).toEqual([isCanceled, false]);
   },
 );
 
-test("slow readers do not starve a response that is larger than its connection's share of the budget", () => {
-  for (let i = 0; i < 1000; i++) connect("a", MB / 10, 2000);
-  void connect("a").call().waitForBudget(MB);
-  advanceSeconds(1);
-  expect(memory.waiting.isEmpty).toBe(true);
+test("slow readers do not starve a response for which they leave no room", () => {
+  const { connect } = testMemory(LIMITS);
+  for (let count = 0; count < 1000; count++) withUnsent(connect("a", 2000), MB / 10);
+  expect(connect("a").call().reserveResponse(MB)).toBeUndefined();
 });
 
-test("above the limit, the host that uses the most memory loses connections, idle ones first", () => {
-  const [otherHost, busy] = [connect("b"), connect("a", 0, MB)];
+test("above the limit on input, the host that has sent the most loses connections, idle ones first", async () => {
+  const { connect, pass } = testMemory(LIMITS);
+  const [otherHost, busy] = [connect("b"), connect("a", MB)];
   otherHost.call().charge(100 * MB);
   const idle = Array.from({ length: 299 }, () => connect("a"));
   for (const { call } of idle) call().charge(MB);
-  for (let polls = 0; polls < 8; polls++) {
-    busy.account.setBuffered(0, 0);
-    clock.advance(CONNECTION_POLL_MS);
-  }
+  await pass(2000, () => busy.setBuffered(0, 0));
   busy.call().charge(2 * MB);
-  expect([otherHost.isEvicted, busy.isEvicted, idle.filter(({ isEvicted }) => isEvicted).length]).toEqual([
+  expect([otherHost.isClosed, busy.isClosed, idle.filter(({ isClosed }) => isClosed).length]).toEqual([
     false,
     false,
     51,
   ]);
 });
 
-test("one huge response neither blocks nor closes its connection", () => {
-  const client = connect("a");
-  const huge = client.call();
-  huge.chargeUntilEncoded(1000 * MB);
-  huge.reserve(1000 * MB);
-  expect([client.isEvicted, client.call().hasBudget(MB)]).toEqual([false, true]);
+test("input gets the memory that responses leave, and never closes the reader of a large one", () => {
+  const { connect } = testMemory({ ...LIMITS, trafficBytes: 400 * MB });
+  const [reader, sender] = [connect("a"), connect("b")];
+  void reader.call().reserveResponse(250 * MB);
+  reader.setBuffered(250 * MB, 0);
+  sender.charge(150 * MB);
+  expect(sender.isClosed).toBe(false);
+  sender.charge(1);
+  expect([reader.isClosed, sender.isClosed]).toEqual([false, true]);
+});
+
+test("a reader is not closed when its huge response ends, although the socket still has a part of it", () => {
+  const reader = testMemory({ ...LIMITS, maxInputBytes: MB, maxResponseBytes: 500 * MB }).connect();
+  const call = reader.call();
+  void call.reserveResponse(500 * MB);
+  reader.setBuffered(500 * MB, 0);
+  call.close();
+  expect(reader.isClosed).toBe(false);
+});
+
+test("tiny responses that outgrow all room close the clients that have not read them for longest", async () => {
+  const { connect, pass } = testMemory({ responseBytes: 10 * MB, maxResponseBytes: 70 * MB });
+  const clients = Array.from({ length: 90 }, (_, index) => connect("a", index < 45 ? MB : 0));
+  for (const client of clients) client.setBuffered(MB, 0);
+  await pass(1000);
+  expect(clients.some(({ isClosed }) => isClosed)).toBe(false);
+  clients[0].setBuffered(2 * MB, 0);
+  expect([clients.slice(0, 45), clients].map((some) => some.filter(({ isClosed }) => isClosed).length)).toEqual([
+    0, 11,
+  ]);
 });
 
 test.each([
   ["v3lockpb.Lock", "Lock", MB, false],
   ["etcdserverpb.Lease", "LeaseGrant", 30, false],
-  ["etcdserverpb.KV", "Put", 30, false],
-  ["etcdserverpb.KV", "Range", 30, true],
+  ["etcdserverpb.KV", "Put", MB, false],
   ["etcdserverpb.Auth", "RoleGet", MB, true],
-])("with a full budget, a call to %s/%s with responses of %d bytes must wait: %s", (service, name, bytes, waits) => {
-  const method = { service, name } as BoundMethod;
-  const call = connect("a", 100 * MB).call();
-  call.onEncoded(method, bytes);
-  expect((call.reserveForHandler(method) ?? call.reserveForEncoding(method)) !== undefined).toBe(waits);
-});
+])(
+  "with a full share, a call to %s/%s with responses of %d bytes waits to encode: %s",
+  (service, name, bytes, waits) => {
+    const method = { service, name };
+    const call = withUnsent(testMemory(LIMITS).connect(), 100 * MB).call();
+    call.onEncoded(method, bytes);
+    expect(call.reserveForEncoding(method) !== undefined).toBe(waits);
+  },
+);
 
 test("a host with too many abandoned requests is rejected on every connection until they finish", () => {
+  const { memory, connect } = testMemory(LIMITS);
   const abandoned = Array.from({ length: 51 }, () => {
-    const { account, call } = connect("a");
-    const callAccount = call();
-    callAccount.charge(2 * MB);
-    callAccount.beginHandling();
-    callAccount.close();
-    memory.close(account);
-    return callAccount;
+    const call = connect("a").call();
+    call.charge(2 * MB);
+    call.beginHandling();
+    call.close();
+    memory.close(call.connection);
+    return call;
   });
   expect(() => connect("a").call().beginHandling()).toThrow(expect.objectContaining({ fault: "too-many-requests" }));
   expect(() => connect("b").call().beginHandling()).not.toThrow();
-  abandoned[0]?.endHandling();
+  abandoned[0].endHandling();
   expect(() => connect("a").call().beginHandling()).not.toThrow();
 });
 
 test("a connection is polled once after activity and as long as responses are unsent, but not while it is idle", () => {
+  const { memory, clock } = testMemory();
   const refresh = vi.fn<() => void>();
   const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, refresh, close: () => {} });
   const pollsAfter = (activity: () => void): number => {
     refresh.mockClear();
     activity();
-    advanceSeconds(10);
+    clock.advance(10_000);
     return refresh.mock.calls.length;
   };
-  expect(pollsAfter(() => account.add(MB, 0))).toBe(1);
+  expect(pollsAfter(() => account.charge(MB))).toBe(1);
   expect(pollsAfter(() => {})).toBe(0);
   expect(pollsAfter(() => account.setBuffered(1, 0))).toBe(40);
   expect(pollsAfter(() => account.setBuffered(0, 0))).toBe(1);
 });
 
 test("a transport that reports its buffers when it is polled stays polled, and the timer stops with the last connection", () => {
+  const { memory, clock } = testMemory();
   let polls = 0;
-  const open = (): ConnectionAccount => {
+  const open = () => {
     const refresh = (): void => {
       polls++;
       account.setBuffered(0, 0);
@@ -163,11 +180,11 @@ test("a transport that reports its buffers when it is polled stays polled, and t
   };
   const every = vi.spyOn(clock, "every");
   const [first, second] = [open(), open()];
-  advanceSeconds(1);
+  clock.advance(1000);
   memory.close(first);
-  advanceSeconds(1);
+  clock.advance(1000);
   expect([polls, every.mock.calls.length]).toEqual([12, 1]);
-  const cancel = vi.spyOn(every.mock.results[0]?.value as Timer, "cancel");
+  const cancel = vi.spyOn(every.mock.results[0]?.value, "cancel");
   memory.close(second);
   expect(cancel).toHaveBeenCalledOnce();
 });

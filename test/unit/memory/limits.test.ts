@@ -1,22 +1,38 @@
 import { expect, test } from "vitest";
-import { memoryLimits, storeLimits } from "../../../server/memory/limits.ts";
+import { clientLimits } from "../../../server/memory/client-limits.ts";
+import { MAX_INDEX_SHARE, pooledBytes, storeLimits } from "../../../server/memory/limits.ts";
 
 const MIB = 1024 * 1024;
 
 test.each([
-  [512, 32, 128, 128],
-  [8192, 256, 2048, 1024],
-  [65_536, 256, 16_384, 4096],
+  [256, 0, 0, [128, 9, 9, 18, 64]],
+  [256, 64, 0, [64, 5, 5, 10, 50]],
+  [256, 0, 128, [128, 1, 1, 2, 10]],
+  [1024, 0, 0, [512, 24, 48, 96, 256]],
+  [65_536, 0, 0, [32_768, 24, 256, 256, 16_384]],
 ])(
-  "%i MiB of memory allow %i MiB for responses, %i for one response and %i in transit",
-  (memory, budget, maxResponse, transit) => {
-    expect(memoryLimits(memory * MIB)).toEqual({
-      responseBudgetBytes: budget * MIB,
-      maxResponseBytes: maxResponse * MIB,
-      maxTransitBytes: transit * MIB,
-      requestBudgetBytes: (budget / 2) * MIB,
-      connectionBudgetBytes: 2 * transit * MIB,
-    });
+  "with %i MiB, of which the data takes %i and connections %i, the limits are %j",
+  (memory, data, standing, expected) => {
+    const limits = clientLimits(memory * MIB, data * MIB, standing * MIB);
+    const { connectionBytes, requestBytes, eventBytes, responseBytes, maxResponseBytes } = limits;
+    expect(
+      [connectionBytes, requestBytes, eventBytes, responseBytes, maxResponseBytes].map((bytes) => bytes / MIB),
+    ).toEqual(expected);
+  },
+);
+
+test.each([206, 256, 512, 1024, 8192])(
+  "with %i MiB and a full index, the data and all shares fit in their pool",
+  (mebibytes) => {
+    const memory = mebibytes * MIB;
+    const { dataMemoryBytes, valueCacheBytes } = storeLimits(memory, true);
+    const dataBytes = dataMemoryBytes * MAX_INDEX_SHARE + valueCacheBytes / 8;
+    for (const standingBytes of [0, clientLimits(memory, dataBytes, 0).connectionBytes]) {
+      const limits = clientLimits(memory, dataBytes, standingBytes);
+      const shares = limits.requestBytes + limits.eventBytes + limits.responseBytes + limits.maxResponseBytes;
+      expect(shares).toBeLessThanOrEqual((limits.trafficBytes * 7) / 8);
+      expect(dataBytes + standingBytes + limits.trafficBytes).toBeLessThanOrEqual(pooledBytes(memory));
+    }
   },
 );
 
@@ -33,7 +49,7 @@ test.each([
 
 test("the Raft log in memory grows with a container limit, but not with the size of the machine", () => {
   expect([storeLimits(4096 * MIB, true).logBytes, storeLimits(65_536 * MIB, false).logBytes]).toEqual([
-    256 * MIB,
+    128 * MIB,
     32 * MIB,
   ]);
 });

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { isBorrowedBuffer, MAX_POOLED_BYTES } from "../../../server/base/buffer-pool.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
-import { SMALL_RESPONSE_BYTES } from "../../../server/memory/limits.ts";
+import { TINY_BYTES } from "../../../server/memory/client-limits.ts";
 import { RECORD_OVERHEAD_BYTES } from "../../../server/mvcc/key-version.ts";
 import { RangeResponseBuffer } from "../../../server/mvcc/range-response-buffer.ts";
 import { buildRangeResponse, RangeWireResponse, readRange } from "../../../server/mvcc/range-wire-response.ts";
@@ -209,11 +209,11 @@ test.each([
 );
 
 test.each([
-  [SMALL_RESPONSE_BYTES - 1, []],
-  [SMALL_RESPONSE_BYTES, [SMALL_RESPONSE_BYTES]],
+  [TINY_BYTES, []],
+  [TINY_BYTES + 1, [TINY_BYTES + 1]],
 ])("records or a message of %i bytes reserve %j", (bytes, expected) => {
   expect(build([new Uint8Array(bytes - 17 - RECORD_OVERHEAD_BYTES)]).reservations).toEqual(expected);
-  expect([...new RangeWireResponse(PLAIN_FRAME, [new Uint8Array(bytes - 4)]).encode()]).toEqual(expected);
+  expect([...new RangeWireResponse(PLAIN_FRAME, [new Uint8Array(bytes - 3)]).encode()]).toEqual(expected);
 });
 
 test.each([

@@ -1,28 +1,31 @@
 import { create } from "@bufbuild/protobuf";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { WatchSender } from "../../../../server/api/watch/watch-sender.ts";
+import { TINY_BYTES } from "../../../../server/memory/client-limits.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
-import { CallAccount } from "../../../../server/memory/call-account.ts";
-import { ClientMemory } from "../../../../server/memory/client-memory.ts";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { MB, testMemory } from "../../memory/test-memory.ts";
 
-const responseOfSize = (bytes: number) =>
-  create(WatchResponseSchema, { events: [{ kv: { value: new Uint8Array(bytes - 64) } }] });
+function setUp() {
+  const { memory, connect } = testMemory({ responseBytes: MB, maxResponseBytes: 2 * MB });
+  const connection = connect();
+  const call = { consumer: { memory: connection.call(), copies: 1 }, send: vi.fn(() => true) };
+  const sender = new WatchSender({ node: {}, call, fragmentBytes: Infinity });
+  return { memory, connection, call, send: (bytes) => sender.send(create(WatchResponseSchema), bytes, undefined) };
+}
 
-test("while the memory budget is full, waiting events count as client memory (shared events once), and their streams accept no more", async () => {
-  const memory = new ClientMemory({ responseBudgetBytes: 100_000 }, new ManualClock());
-  const account = memory.open({ host: "a", receivedBytes: () => 0, sentBytes: () => 0, close: () => undefined });
-  account.setBuffered(100_000, 0);
-  const shared = responseOfSize(1000);
-  const sent = [shared, shared, responseOfSize(200)].map(async (response) => {
-    const call = { consumer: { memory: new CallAccount(memory, account) }, send: () => true };
-    const sender = new WatchSender({ node: {} as never, call: call as never, fragmentBytes: Infinity });
-    const sending = sender.send(response, 1000, undefined);
-    expect(sender.hasMemoryBudget).toBe(false);
-    await sending;
-  });
-  expect(memory.ledger.chargedBytes).toBe(101_200);
-  account.setBuffered(0, 0);
-  await Promise.all(sent);
-  expect(memory.ledger.chargedBytes).toBe(0);
+test("while the share for responses is full, only a tiny response is sent", async () => {
+  const { memory, connection, call, send } = setUp();
+  connection.setBuffered(MB, 0);
+  expect(send(TINY_BYTES)).toBeUndefined();
+  const sending = send(TINY_BYTES + 1);
+  expect(call.send).toHaveBeenCalledOnce();
+  connection.setBuffered(0, 0);
+  await sending;
+  expect([call.send.mock.calls.length, memory.responses.heldBytes]).toEqual([2, 0]);
+});
+
+test("a revision that can never fit is not sent, and its error names the limit", async () => {
+  const { call, send } = setUp();
+  expect((await send(2 * MB + 1)).detail).toContain("(2000001 vs. 2000000)");
+  expect(call.send).not.toHaveBeenCalled();
 });

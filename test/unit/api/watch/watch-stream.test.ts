@@ -21,6 +21,7 @@ import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { bytes, text } from "../../../support/storage/test-machine.ts";
 import { cpuMsOf } from "../../../support/time/cpu-time.ts";
 import { checkFigure } from "../../../support/harness/check-figure.ts";
+import { testMemory } from "../../memory/test-memory.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
@@ -36,14 +37,8 @@ const PREVIOUS_RECORD = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
 /** Creates a stream with watchers on one key. Its client reads nothing until the test calls `read`. */
 function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false } = {}) {
   const sinks: WatchSink[] = [];
-  const state = { isSynced: true, syncChecks: 0, removed: 0, keptBytes: 0, heldBytes: 0 };
-  const memory = {
-    charge: (addedBytes: number) => void (state.keptBytes += addedBytes),
-    chargeStanding: (addedBytes: number) => void (state.keptBytes += addedBytes),
-    setBacklog: (totalBytes: number) => void (state.heldBytes = totalBytes),
-    hasBudget: () => true,
-    reserve: () => undefined,
-  };
+  const state = { isSynced: true, syncChecks: 0, removed: 0 };
+  const memory = testMemory().connect().call();
   const stats = new NodeStats();
   const node = {
     clock: new ManualClock(),
@@ -84,7 +79,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const sent: WatchResponse[] = [];
   const reading = Promise.withResolvers<void>();
   const call = {
-    consumer: { memory },
+    consumer: { memory, copies: 1 },
     metadata: (name: string) => (name === "client-api-version" ? "3.6" : undefined),
     origin: { drain: vi.fn() },
     onCancelled: () => undefined,
@@ -103,6 +98,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   for (let index = 0; index < watchers; index++)
     stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify }));
   return {
+    memory,
     clock: node.clock,
     stream,
     permissions,
@@ -141,24 +137,24 @@ function countQueueReads(): { count: number } {
 test.each(["read", "cancelled", "closed"])(
   "a large revision counts in full toward the client's memory use until it is %s",
   async (end) => {
-    const { stream, sinks, state, read } = watchedStream({ watchers: 2 });
+    const { stream, sinks, memory, read } = watchedStream({ watchers: 2 });
     const events = Array.from({ length: 30_000 }, () => EVENT);
     for (const sink of sinks) sink.deliver(events, 2, 2);
     await new Promise(setImmediate);
-    expect(state.heldBytes).toBeGreaterThan(10_000_000);
+    expect(memory.events.bytes).toBeGreaterThan(10_000_000);
     if (end === "cancelled") for (const id of [0n, 1n]) stream.cancel(id);
     else if (end === "closed") stream.close();
     else read();
-    await expect.poll(() => state.heldBytes).toBe(0);
+    await expect.poll(() => memory.events.bytes).toBeLessThan(10_000);
   },
 );
 
 test("the ID of a compacted watcher counts toward the client's memory use until the client cancels the watcher", () => {
-  const { stream, sinks, state } = watchedStream({ watchers: 1 });
+  const { stream, sinks, memory } = watchedStream({ watchers: 1 });
   sinks[0]?.onCompacted(2);
-  expect(state.keptBytes).toBeGreaterThan(0);
+  expect(memory.connection.inputBytes + memory.connection.standingBytes).toBeGreaterThan(0);
   stream.cancel(0n);
-  expect(state.keptBytes).toBe(0);
+  expect(memory.connection.inputBytes + memory.connection.standingBytes).toBe(0);
 });
 
 test("canceling thousands of watchers with thousands of unread events does not block the event loop", async () => {

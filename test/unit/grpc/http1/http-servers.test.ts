@@ -5,9 +5,8 @@ import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
 import { httpServers } from "../../../../server/grpc/http1/http-servers.ts";
 import { SocketAccounts } from "../../../../server/grpc/listener/socket-accounts.ts";
-import { ClientMemory } from "../../../../server/memory/client-memory.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { testMemory } from "../../memory/test-memory.ts";
 
 const HEADER_BYTES = 100_000;
 
@@ -28,7 +27,7 @@ test("counts each pipelined request toward its connection's memory usage until t
   for (const remaining of [2, 1, 0]) {
     await expect.poll(() => pendingResponses).toHaveLength(1);
     pendingResponses.pop()?.end();
-    await expect.poll(() => Math.floor(accounts.memory.ledger.chargedBytes / HEADER_BYTES)).toBe(remaining);
+    await expect.poll(() => Math.floor(accounts.memory.inputBytes / HEADER_BYTES)).toBe(remaining);
   }
 });
 
@@ -77,7 +76,7 @@ test.each([
 ])(
   "a body with %s is not read until the budget admits it, and its response ends the reservation",
   async (header, body) => {
-    const accounts = new SocketAccounts(new ClientMemory({ requestBudgetBytes: 1000 }, new ManualClock()));
+    const accounts = new SocketAccounts(testMemory({ requestBytes: 1000 }).memory);
     const pendingResponses: ServerResponse[] = [];
     const { http1 } = httpServers(
       strictGuard,
@@ -93,9 +92,9 @@ test.each([
       http1.close();
     });
     for (const client of clients) client.write(`POST / HTTP/1.1\r\nHost: a\r\n${header}\r\n\r\n${body}`);
-    const counts = (): number[] => [pendingResponses.length, accounts.memory.requests.waiting.size];
-    await expect.poll(counts).toEqual([2, 1]);
+    const counts = (): number[] => [pendingResponses.length, accounts.memory.requests.claims.size];
+    await expect.poll(counts).toEqual([1, 2]);
     pendingResponses[0]?.end();
-    await expect.poll(counts).toEqual([3, 0]);
+    await expect.poll(counts).toEqual([2, 1]);
   },
 );

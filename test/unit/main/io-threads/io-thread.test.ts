@@ -17,7 +17,7 @@ import { InputThrottle, MAX_WAITING_INPUT_BYTES } from "../../../../server/main/
 import { IoThread, leastLoaded } from "../../../../server/main/io-threads/io-thread.ts";
 import { INPUT_CREDIT_STEP, INPUT_WINDOW, MAX_PIECE_BYTES } from "../../../../server/main/io-threads/protocol.ts";
 import { checkThreads } from "../../../../server/main/io-threads/thread-ping.ts";
-import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES } from "../../../../server/memory/limits.ts";
+import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES } from "../../../../server/memory/client-limits.ts";
 import { isSecure, tlsPeerOf } from "../../../../server/rpc/tls-peer.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
@@ -121,18 +121,17 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
     if (count > 0)
       test("a thread holds one piece of a large write, which counts until the client reads", async () => {
         const { client, server } = await open(certificate);
-        const { ledger } = accounts.memory;
+        const { memory } = accounts;
         const sent = randomBytes(24 * MIB);
         server.write(sent);
-        await expect.poll(() => ledger.responseBytes, SOON).toBeGreaterThan(0);
+        await expect.poll(() => memory.responses.usedBytes, SOON).toBeGreaterThan(0);
         await sleep(300);
-        expect(ledger.chargedBytes).toBe(ledger.responseBytes);
-        expect(ledger.responseBytes).toBeLessThan(3 * MAX_PIECE_BYTES);
+        expect(memory.responses.usedBytes).toBeLessThan(3 * MAX_PIECE_BYTES);
         const chunks = [];
         client.on("data", (chunk) => chunks.push(chunk));
         await expect.poll(() => chunks.reduce((sum, { length }) => sum + length, 0), SOON).toBe(sent.length);
         expect(digest(Buffer.concat(chunks))).toBe(digest(sent));
-        await expect.poll(() => ledger.responseBytes, SOON).toBe(0);
+        await expect.poll(() => memory.responses.usedBytes, SOON).toBe(0);
       });
 
     // Without threads, the handler gets the kind of socket that a thread has.
@@ -162,11 +161,11 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
       await sleep(100);
       expect(server.readableLength).toBeLessThan(count > 0 ? 2 * INPUT_CREDIT_STEP : 2 * INPUT_WINDOW);
       const excessBytes = server.readableLength - server.readableHighWaterMark;
-      if (count > 0) expect(accounts.memory.ledger.chargedBytes).toBeGreaterThan(excessBytes);
+      if (count > 0) expect(accounts.memory.inputBytes).toBeGreaterThan(excessBytes);
       let received = 0;
       server.on("data", ({ length }) => (received += length));
       await expect.poll(() => received, SOON).toBe(48 * MIB + 1);
-      await expect.poll(() => accounts.memory.ledger.chargedBytes, SOON).toBe(0);
+      await expect.poll(() => accounts.memory.inputBytes, SOON).toBe(0);
     });
 
     test("each side notices when the other closes", async () => {
@@ -189,10 +188,10 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
   test("an unfinished handshake counts toward the clients' memory until it is closed", async () => {
     const client = dial();
     client.write(Buffer.of(0x16, 3, 1, 1, 0));
-    await expect.poll(() => accounts.memory.ledger.chargedBytes, SOON).toBeGreaterThan(SOCKET_BYTES + TLS_BYTES);
+    await expect.poll(() => accounts.memory.inputBytes, SOON).toBeGreaterThan(TLS_BYTES);
     listener.destroyConnections();
     await once(client.resume(), "end");
-    await expect.poll(() => accounts.memory.ledger.chargedBytes, SOON).toBe(0);
+    await expect.poll(() => accounts.memory.inputBytes, SOON).toBe(0);
   });
 
   test("the limit on connections counts those of all threads", async () => {
@@ -216,7 +215,7 @@ describe.each([0, 2])("with %i I/O threads", (count) => {
   test("a connection that starts its handshake late gets the files of that time, even if they begin with a BOM", async () => {
     const renewed = await ca.issue("late", ["127.0.0.1"], "third");
     const socket = dial();
-    await expect.poll(() => accounts.memory.ledger.chargedBytes, SOON).toBe(HEAP_FACTOR * SOCKET_BYTES);
+    await expect.poll(() => accounts.memory.standingBytes, SOON).toBe(HEAP_FACTOR * SOCKET_BYTES);
     for (const file of ["certFile", "keyFile"])
       writeFileSync(files[file], `\uFEFF${readFileSync(renewed[file], "utf8")}`);
     await sleep(count > 0 ? 1100 : 0);

@@ -5,7 +5,7 @@ import { borrowBuffer, isBorrowedBuffer } from "../../../../server/base/buffer-p
 import { MAX_WAITING_INPUT_BYTES } from "../../../../server/main/io-threads/input-throttle.ts";
 import { INPUT_CREDIT_STEP, OUTPUT_WINDOW_BYTES, Signal } from "../../../../server/main/io-threads/protocol.ts";
 import { Relay } from "../../../../server/main/io-threads/relay.ts";
-import { CONNECTION_POLL_MS, MIN_PROGRESS_BYTES } from "../../../../server/memory/limits.ts";
+import { POLL_MS, MIN_PROGRESS_BYTES } from "../../../../server/memory/client-limits.ts";
 import { KernelSocket } from "./kernel-socket.ts";
 
 const POOLED_BYTES = 64 * 1024;
@@ -16,7 +16,7 @@ beforeEach(() => vi.useFakeTimers({ toFake: ["setTimeout", "setInterval", "clear
 afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy();
   await nextIteration();
-  vi.advanceTimersByTime(CONNECTION_POLL_MS);
+  vi.advanceTimersByTime(POLL_MS);
   const timers = vi.getTimerCount();
   vi.useRealTimers();
   if (timers > 0) throw new Error("a timer runs although all connections are closed");
@@ -149,7 +149,7 @@ describe("output", () => {
     const [first, second] = [1000 + CHUNK_OVERHEAD_BYTES, 300 + CHUNK_OVERHEAD_BYTES];
     relay.write(Buffer.alloc(1000).subarray(0, 100));
     relay.write(Buffer.alloc(300));
-    vi.advanceTimersByTime(CONNECTION_POLL_MS);
+    vi.advanceTimersByTime(POLL_MS);
     expect(take(Signal.BACKLOG)).toEqual([first, first + second]);
     socket.accept(100);
     socket.accept(300);
@@ -161,7 +161,7 @@ describe("output", () => {
     relay.write(Buffer.alloc(10 * MIN_PROGRESS_BYTES));
     const reports = [0, MIN_PROGRESS_BYTES - 1, 1, 0, 9 * MIN_PROGRESS_BYTES].map((bytes) => {
       socket.accept(bytes);
-      vi.advanceTimersByTime(CONNECTION_POLL_MS);
+      vi.advanceTimersByTime(POLL_MS);
       return take(Signal.SENT);
     });
     expect(reports).toEqual([[], [], [MIN_PROGRESS_BYTES], [], [9 * MIN_PROGRESS_BYTES]]);

@@ -78,7 +78,7 @@ function connect() {
     runThread: () => toThread.deliver(relay.write.bind(relay), relay.onSignal.bind(relay)),
     fillRings: (bytes) => ([toMain.isFull, toThread.isFull] = [bytes % 2 === 0, bytes % 3 === 0]),
   };
-  return { client, server, ledger: accounts.memory.ledger, toMain, toThread, received, totals, actions };
+  return { client, server, memory: accounts.memory, toMain, toThread, received, totals, actions };
 }
 
 const step = fc.tuple(
@@ -88,7 +88,7 @@ const step = fc.tuple(
 
 test("in any order of events, both streams arrive whole, the windows hold, and no memory stays counted", async () => {
   const property = fc.asyncProperty(fc.array(step, { maxLength: 60, size: "max" }), async (steps) => {
-    const { client, server, ledger, toMain, toThread, received, totals, actions } = connect();
+    const { client, server, memory, toMain, toThread, received, totals, actions } = connect();
     for (const [name, bytes] of steps) {
       actions[name](bytes);
       await nextIteration();
@@ -99,7 +99,7 @@ test("in any order of events, both streams arrive whole, the windows hold, and n
     client.push(null);
     client.accept(Infinity);
     let countedBytes;
-    server.prependListener("close", () => (countedBytes = [ledger.chargedBytes, ledger.responseBytes]));
+    server.prependListener("close", () => (countedBytes = [memory.inputBytes, memory.responses.usedBytes]));
     server.on("data", (chunk) => received.push(chunk)).end();
     for (let round = 0; round < 200 && !server.closed; round++) {
       actions.runThread();

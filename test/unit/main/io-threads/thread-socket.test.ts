@@ -24,17 +24,17 @@ function fullSocket() {
 test("input that waits for the HTTP/1.1 parser counts once toward its client's memory", () => {
   const { accounts, socket, bytes } = fullSocket();
   accounts.onParsed(socket, 0);
-  expect([socket.heldBytes, accounts.memory.ledger.chargedBytes]).toEqual([bytes, bytes]);
+  expect([socket.heldBytes, accounts.memory.inputBytes]).toEqual([bytes, bytes]);
   socket.read();
   accounts.onParsed(socket, bytes);
-  expect([socket.heldBytes, accounts.memory.ledger.chargedBytes]).toEqual([0, 0]);
+  expect([socket.heldBytes, accounts.memory.inputBytes]).toEqual([0, 0]);
   socket.destroy();
 });
 
 test("the input of a closed connection no longer counts", async () => {
   const { accounts, socket } = fullSocket();
   await once(socket.destroy(), "close");
-  expect([socket.heldBytes, accounts.memory.ledger.chargedBytes]).toEqual([0, 0]);
+  expect([socket.heldBytes, accounts.memory.inputBytes]).toEqual([0, 0]);
 });
 
 /** Creates a socket. `pieces` has the parts of each piece of output, and `waiting` the callbacks of a full ring. */
@@ -51,7 +51,7 @@ function openSocket({ isRingFull = false } = {}) {
   const socket = new ThreadSocket(1, { remoteAddress: "127.0.0.1" }, { accounts, channel });
   onTestFinished(() => void socket.destroy());
   const lengths = () => pieces.map((parts) => parts.map(({ length }) => length));
-  return { socket, accounts, ledger: accounts.memory.ledger, signals, pieces, lengths, waiting };
+  return { socket, accounts, memory: accounts.memory, signals, pieces, lengths, waiting };
 }
 
 test("the first credit opens the whole window, and later ones return only what was read", async () => {
@@ -68,20 +68,20 @@ test("the first credit opens the whole window, and later ones return only what w
 });
 
 test("unread input counts toward the account that the connection has when it arrives", () => {
-  const { socket, accounts, ledger, signals } = openSocket();
+  const { socket, accounts, memory, signals } = openSocket();
   const counted = [socket.readableHighWaterMark - 1, 1, 10, "release", 100, 200].map((step) => {
     if (step === "release") accounts.release(socket);
     else socket.onData(Buffer.alloc(step));
-    return [socket.heldBytes, ledger.chargedBytes];
+    return [socket.heldBytes, memory.inputBytes];
   });
   expect(counted).toEqual([0, 1, 11, 0, 100, 300].map((bytes) => [bytes, bytes]));
   expect(signals).toEqual([]);
   socket.read();
-  expect([socket.heldBytes, ledger.chargedBytes]).toEqual([0, 0]);
+  expect([socket.heldBytes, memory.inputBytes]).toEqual([0, 0]);
 });
 
-test("a handshake counts as memory, and a backlog also as an unsent response", () => {
-  const { socket, ledger } = openSocket();
+test("a handshake counts as input, and a backlog as an unsent response", () => {
+  const { socket, memory } = openSocket();
   const counted = [
     [Signal.CHARGE, 7],
     [Signal.BACKLOG, 500],
@@ -91,9 +91,9 @@ test("a handshake counts as memory, and a backlog also as an unsent response", (
     [Signal.BACKLOG, 0],
   ].map(([signal, value]) => {
     socket.onSignal(signal, value);
-    return `${ledger.chargedBytes} ${ledger.responseBytes} ${socket.sentBytes}`;
+    return `${memory.inputBytes} ${memory.responses.usedBytes} ${socket.sentBytes}`;
   });
-  expect(counted).toEqual(["7 0 0", "507 500 0", "207 200 0", "207 200 30", "207 200 34", "7 0 34"]);
+  expect(counted).toEqual(["7 0 0", "7 500 0", "7 200 0", "7 200 30", "7 200 34", "7 0 34"]);
 });
 
 test("a write completes once no more than the window remains in the thread", async () => {

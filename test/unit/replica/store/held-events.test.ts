@@ -17,13 +17,13 @@ test.each([
   ["of the largest revision that is held", () => [eventsOf(MIB, 1000)], true],
   ["of a larger revision", () => [eventsOf(MIB, 1001)], false],
 ])("the sinks must send once they hold 32 MiB: events %s", (_, lists, isFull) => {
-  const held = new HeldEvents();
+  const held = new HeldEvents(32 * MIB);
   lists().forEach((events, watcher) => held.add(watcher, events));
   expect(held.isFull).toBe(isFull);
 });
 
 test("each watcher sends once, and a time slice ends after a large response", () => {
-  const held = new HeldEvents();
+  const held = new HeldEvents(32 * MIB);
   [4096, 4096, 32 * MIB, 4096].forEach((bytes, watcher) => held.add(watcher, eventsOf(bytes)));
   held.add(0, eventsOf(4096));
   expect([held.unitsOf(0), held.unitsOf(9)]).toEqual([RESPONSE_UNITS + 2, 1]);

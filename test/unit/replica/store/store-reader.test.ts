@@ -1,15 +1,14 @@
+import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
 import { Pins } from "../../../../server/base/pins.ts";
 import type { Fetching } from "../../../../server/mvcc/fetching.ts";
-import { ResponseBudget } from "../../../../server/memory/response-budget.ts";
 import { RecordFetcher } from "../../../../server/replica/store/record-fetcher.ts";
-import { StoreReader } from "../../../../server/replica/store/store-reader.ts";
+import { MAX_PINNED_WAIT_MS, StoreReader } from "../../../../server/replica/store/store-reader.ts";
 import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
 import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
-
-const BUDGET = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1000 }, new ManualClock());
+import { MB, testMemory } from "../../memory/test-memory.ts";
 
 function setUp() {
   const unpin = vi.fn();
@@ -17,7 +16,7 @@ function setUp() {
     { machine: { mvcc: { compactRevision: 0 } } } as Replica,
     { pin: () => unpin } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
-    BUDGET,
+    new ManualClock(),
     new RecordFetcher(new ManualClock()),
   );
   return { reader, unpin };
@@ -47,37 +46,6 @@ test("a canceled read stops and releases its pin, which holds off compaction", a
   expect(unpin).toHaveBeenCalledOnce();
 });
 
-/** Creates a response consumer that finishes when it is aborted. */
-function createConsumer(hasSendBacklog: boolean) {
-  const finished = Promise.withResolvers<void>();
-  const onFinished = (run: () => void): void => void finished.promise.then(run);
-  return { host: "a", connection: {}, copies: 1, hasSendBacklog, onFinished, abort: finished.resolve };
-}
-
-test("a read for a slow client waits for memory, even across a compaction, unless its request has already taken effect", async () => {
-  const replica = { machine: { mvcc: { compactRevision: 0 } } };
-  const budget = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, new ManualClock());
-  const reader = new StoreReader(
-    replica as Replica,
-    { pin: () => vi.fn() } as never,
-    new WorkQueue(new ManualClock(), SLICED_WORK),
-    budget,
-    new RecordFetcher(new ManualClock()),
-  );
-  const memoryHolder = createConsumer(false);
-  void budget.reserve(memoryHolder, 1e6);
-  const sliceNumbers: number[] = [];
-  const read = (): Fetching<string> => slices(1, (at) => sliceNumbers.push(at));
-  const waiting = reader.run(read(), { isCancelled: false, consumer: createConsumer(true) });
-  expect(await reader.run(read(), { isCancelled: false, consumer: createConsumer(true), isWriteApplied: true })).toBe(
-    "done",
-  );
-  expect(sliceNumbers).toEqual([1]);
-  replica.machine.mvcc.compactRevision = 7;
-  memoryHolder.abort();
-  expect(await waiting).toBe("done");
-});
-
 const createStore = (name: string) => ({ getMany: () => Promise.resolve([Buffer.from(name)]) });
 
 test("a read continues in its original store even if a snapshot replaces that store", async () => {
@@ -86,7 +54,7 @@ test("a read continues in its original store even if a snapshot replaces that st
     replica as never,
     { pin: () => () => undefined } as never,
     new WorkQueue(new ManualClock(), SLICED_WORK),
-    BUDGET,
+    new ManualClock(),
     new RecordFetcher(new ManualClock()),
   );
   const revision = { main: 2, sub: 0, isTombstone: false };
@@ -118,24 +86,43 @@ test("a read holds its pin through all of its slices", async () => {
   expect([unpinsAtSlice, unpin.mock.calls.length]).toEqual([[0, 0, 0, 0], 1]);
 });
 
-/** Starts a read, and lets it run until it waits for the memory that another response holds. */
-async function startWaitingRead() {
-  const [replica, pins, clock] = [{ machine: { mvcc: { compactRevision: 0 } } }, new Pins(), new ManualClock()];
-  const budget = new ResponseBudget({ responseBudgetBytes: 1000, maxResponseBytes: 1e9 }, clock);
-  const reader = new StoreReader(replica, pins, new WorkQueue(clock, SLICED_WORK), budget, new RecordFetcher(clock));
-  const memoryHolder = createConsumer(false);
-  void budget.reserve(memoryHolder, 1e6);
-  function* work() {
-    yield 1e6;
-    return { pinsAfterWait: pins.count };
-  }
-  const read = reader.run(work(), { isCancelled: false, consumer: createConsumer(false) });
-  await pins.waitForExistingPins();
-  return { replica, pins, read, freeMemory: memoryHolder.abort };
+function* reserving(bytes, result = () => "done") {
+  yield bytes;
+  return result();
 }
 
-test("a read does not hold off compaction while it waits for memory, and does again when it continues", async () => {
-  const { pins, read, freeMemory } = await startWaitingRead();
+test("a small response is reserved without a pause, in as many copies as its transport holds", () => {
+  const memory = testMemory().connect().call();
+  expect(setUp().reader.run(reserving(5000), { isCancelled: false, consumer: { memory, copies: 2 } })).toBe("done");
+  expect(memory.response.bytes).toBe(10_000);
+});
+
+/** Starts a read, and lets it run until it waits for the memory that another response holds. */
+async function startWaitingRead() {
+  const [replica, pins] = [{ machine: { mvcc: { compactRevision: 0 } } }, new Pins()];
+  const { memory, clock, connect } = testMemory({ responseBytes: 1000 });
+  const reader = new StoreReader(replica, pins, new WorkQueue(clock, SLICED_WORK), clock, new RecordFetcher(clock));
+  const [holder, waiter] = [connect().call(), connect().call()];
+  void holder.reserveResponse(MB);
+  const work = reserving(MB, () => ({ pinsAfterWait: pins.count }));
+  const read = reader.run(work, { isCancelled: false, consumer: { memory: waiter, copies: 1 } });
+  while (!memory.responses.isContended) await nextIteration();
+  return { replica, pins, clock, read, waiter, freeMemory: () => holder.close() };
+}
+
+test("a read that waits for memory holds a compaction off, and so survives it", async () => {
+  const { replica, pins, clock, read, freeMemory } = await startWaitingRead();
+  replica.machine.mvcc.compactRevision = 7;
+  clock.advance(MAX_PINNED_WAIT_MS - 1);
+  expect(pins.count).toBe(1);
+  freeMemory();
+  expect([await read, pins.count]).toEqual([{ pinsAfterWait: 1 }, 0]);
+});
+
+test("after a long wait it lets a compaction pass, and holds it off again when it continues", async () => {
+  const { pins, clock, read, freeMemory } = await startWaitingRead();
+  clock.advance(MAX_PINNED_WAIT_MS);
+  expect(pins.count).toBe(0);
   freeMemory();
   expect([await read, pins.count]).toEqual([{ pinsAfterWait: 1 }, 0]);
 });
@@ -143,10 +130,18 @@ test("a read does not hold off compaction while it waits for memory, and does ag
 test.each([
   ["a compaction", (replica) => (replica.machine.mvcc.compactRevision = 7)],
   ["a snapshot", (replica) => (replica.machine = { mvcc: { compactRevision: 0 } })],
-])("a read fails if %s may have deleted its records while it waited for memory", async (_, change) => {
-  const { replica, pins, read, freeMemory } = await startWaitingRead();
+])("a read fails if %s may have deleted its records during a long wait for memory", async (_, change) => {
+  const { replica, pins, clock, read, freeMemory } = await startWaitingRead();
+  clock.advance(MAX_PINNED_WAIT_MS);
   change(replica);
   freeMemory();
   await expect(read).rejects.toMatchObject({ fault: "too-many-requests" });
+  expect(pins.count).toBe(0);
+});
+
+test("a read whose call finishes while it waits reads nothing", async () => {
+  const { pins, read, waiter } = await startWaitingRead();
+  waiter.close();
+  await expect(read).rejects.toMatchObject({ fault: "canceled" });
   expect(pins.count).toBe(0);
 });

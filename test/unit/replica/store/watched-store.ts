@@ -30,6 +30,7 @@ export class WatchedStore {
   /** Returns the record that the only peer sends for an unreadable one. */
   peerRecord: PeerCalls["record"] = () => Promise.reject(new PeerCallError("HTTP status 404"));
   readonly watchers = new Watchers({
+    heldEventBytes: 32 * 1024 * 1024,
     replica: this.replica,
     flusher: this.flusher,
     records: recordSource(this.replica, (...request) => this.peerRecord(...request)),

@@ -1,24 +1,26 @@
 import { beforeEach, expect, test } from "vitest";
 import { ClientMemory } from "../../../server/memory/client-memory.ts";
 import type { ConnectionAccount } from "../../../server/memory/connection-account.ts";
-import { ADMIN_HOST_BYTES, CONNECTION_POLL_MS, MAX_ADMIN_HOSTS, STALL_MS } from "../../../server/memory/limits.ts";
+import { POLL_MS, STALL_POLLS, UNLIMITED } from "../../../server/memory/client-limits.ts";
+import { ADMIN_HOST_BYTES, MAX_ADMIN_HOSTS } from "../../../server/memory/connections.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** The budget has room for 672 ordinary connections, and connections are closed above 768. */
 const ORDINARY = 100;
 const BUDGET = 672 * ORDINARY;
-const MAX_TRANSIT = 40_000;
+const MAX_INPUT = 40_000;
+const STALL_MS = STALL_POLLS * POLL_MS;
 let memory: ClientMemory;
 let clock: ManualClock;
 
 beforeEach(() => {
   clock = new ManualClock();
-  memory = new ClientMemory({ connectionBudgetBytes: BUDGET, maxTransitBytes: MAX_TRANSIT }, clock);
+  memory = new ClientMemory(() => ({ ...UNLIMITED, connectionBytes: BUDGET, maxInputBytes: MAX_INPUT }), clock);
 });
 
 function connect(host: string, bytes = ORDINARY): ConnectionAccount {
   const account = memory.open({ host, receivedBytes: () => 0, sentBytes: () => 0, close: () => {} });
-  account.add(bytes, 0, bytes);
+  account.chargeStanding(bytes);
   return account;
 }
 
@@ -40,28 +42,15 @@ test.each([undefined, "controller"])(
   "when connections outgrow the budget, the newest are closed (host: %s)",
   (host) => {
     const accounts = [...crowd(20, "controller"), ...crowd(652, host)];
-    accounts[0]?.add(96 * ORDINARY, 0, 96 * ORDINARY);
+    accounts[0]?.chargeStanding(96 * ORDINARY);
     expect(closed(accounts)).toBe(0);
-    accounts[0]?.add(1, 0, 1);
+    accounts[0]?.chargeStanding(1);
     expect([closed(accounts), closed(accounts.slice(-97))]).toEqual([97, 97]);
   },
 );
 
-test.each([
-  [504, 1],
-  [588, 3 / 4],
-  [672, 1 / 2],
-  [768, 1 / 2],
-])("%i of 672 connections leave %f of the limit on traffic", (count, fraction) => {
-  const accounts = crowd(count);
-  accounts[0]?.add(MAX_TRANSIT * fraction, 0);
-  expect(closed(accounts)).toBe(0);
-  accounts[0]?.add(1, 0);
-  expect([closed(accounts), accounts[0]?.isClosed]).toEqual([1, true]);
-});
-
 test("traffic keeps no newcomer out", () => {
-  connect("greedy").add(MAX_TRANSIT, 0);
+  connect("greedy").charge(MAX_INPUT);
   expect(memory.admitConnection("greedy")).toBe(true);
 });
 
@@ -97,17 +86,17 @@ test("a greedy connection is closed before the newer ones of its host", () => {
 
 test("connections that have not finished their setup in 5 s make room for newcomers, oldest first", () => {
   const accounts = crowd(672, "proxy");
-  for (const account of accounts.slice(100)) memory.markUnfinished(account);
-  clock.advance(STALL_MS - CONNECTION_POLL_MS);
+  for (const account of accounts.slice(100)) memory.connections.markUnfinished(account);
+  clock.advance(STALL_MS - POLL_MS);
   expect(memory.admitConnection("proxy")).toBe(false);
-  clock.advance(CONNECTION_POLL_MS);
+  clock.advance(POLL_MS);
   expect([memory.admitConnection("proxy"), closed(accounts), accounts[100]?.isClosed]).toEqual([true, 1, true]);
 });
 
 test("beside a greedy host, no newcomer closes another host's slow handshake", () => {
   crowd(672, "greedy");
   const slow = connect("slow");
-  memory.markUnfinished(slow);
+  memory.connections.markUnfinished(slow);
   clock.advance(STALL_MS);
   expect([memory.admitConnection("new"), memory.admitConnection("greedy"), slow.isClosed]).toEqual([
     true,
@@ -117,29 +106,29 @@ test("beside a greedy host, no newcomer closes another host's slow handshake", (
 });
 
 test.each([
-  [MAX_TRANSIT / 4, true],
-  [MAX_TRANSIT / 4 + 100, false],
+  [MAX_INPUT / 4, true],
+  [MAX_INPUT / 4 + 100, false],
 ])("with handshakes of %i bytes at the limit, a busy client is closed: %s", (bytes, isClosed) => {
   const controller = connect("controller");
   for (const account of crowd(100)) {
-    memory.markUnfinished(account);
-    account.add(bytes / 100, 0);
+    memory.connections.markUnfinished(account);
+    account.charge(bytes / 100);
   }
-  controller.add(MAX_TRANSIT - bytes + 1, 0);
+  controller.charge(MAX_INPUT - bytes + 1);
   expect(controller.isClosed).toBe(isClosed);
 });
 
 test("a full budget has some room for the member's own machine and the operator's latest addresses", () => {
-  memory = new ClientMemory({ connectionBudgetBytes: 100 * ADMIN_HOST_BYTES }, clock);
+  memory = new ClientMemory(() => ({ ...UNLIMITED, connectionBytes: 100 * ADMIN_HOST_BYTES }), clock);
   crowd(100, undefined, ADMIN_HOST_BYTES);
   const operators = Array.from({ length: MAX_ADMIN_HOSTS + 1 }, (_, index) => `operator ${String(index)}`);
-  for (const host of operators) memory.keepRoomFor(host);
+  for (const host of operators) memory.connections.keepRoomFor(host);
   expect(["127.0.0.1", "new", ...operators].filter((host) => !memory.admitConnection(host))).toEqual([
     "new",
     "operator 0",
   ]);
   const account = connect("operator 1", ADMIN_HOST_BYTES - 1);
   expect(memory.admitConnection("operator 1")).toBe(true);
-  account.add(1, 0, 1);
+  account.chargeStanding(1);
   expect(memory.admitConnection("operator 1")).toBe(false);
 });

@@ -1,0 +1,156 @@
+import type { Revision } from "../../base/ids.ts";
+import type { CallAccount } from "../../memory/call-account.ts";
+import { TINY_BYTES } from "../../memory/client-limits.ts";
+import { sharedRevisionCopy } from "../../mvcc/history-events.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Event } from "../../proto/gen/kv_pb.js";
+import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
+
+/** A stream that has waited for its turn may queue at least this much, so that it does not wait for each revision. */
+const TURN_BYTES = 1024 * 1024;
+/** A turn ends unused after this time, as when its watcher has been canceled. */
+export const UNUSED_TURN_MS = 2000;
+
+/** The streams that have queued each in-memory copy of a large revision. It counts only for the first of them. */
+const streamsByCopy = new WeakMap<object, Set<WatchBacklog>>();
+
+/**
+ * Keeps the queue of one watch stream within the member's share for events. A stream accepts events while the share has
+ * room for them. Otherwise its watchers fall behind, and read the events from history when the stream's turn has come.
+ *
+ * The queue counts from the moment when the stream has to wait, because it may then be the last to keep its events in
+ * memory. A large revision counts at once, and only once for all streams that got it from the same scan.
+ */
+export class WatchBacklog {
+  readonly #memory: CallAccount | undefined;
+  readonly #clock: Clock;
+  /** For each large revision in the queue: its size, and the number of watchers for which it is queued. */
+  readonly #copies = new Map<object, { readonly bytes: number; watchers: number }>();
+  #largeBytes = 0;
+  #queuedBytes = 0;
+  #isBlocked = false;
+  /** The size of the stream's turn, and the part of it that is still unused. */
+  #turnBytes = 0;
+  #creditBytes = 0;
+  /** Runs until the stream first uses its turn. */
+  #unusedTurn: Timer | undefined;
+  /** The stream's other watchers get the last accepted revision at no further cost. */
+  #lastRevision: Revision = 0;
+  /** The size of the events that the stream refused while it had others to send. */
+  #refusedBytes = 0;
+
+  constructor(memory: CallAccount | undefined, clock: Clock) {
+    this.#clock = clock;
+    this.#memory = memory;
+  }
+
+  get isWaiting(): boolean {
+    return this.#refusedBytes > 0;
+  }
+
+  accepts(events: readonly Event[], revision: Revision): boolean {
+    if (!this.#memory || revision === this.#lastRevision) return true;
+    const bytes = totalEventBytes(events);
+    if (!this.#hasRoom(this.#memory, events, bytes)) {
+      if (this.#creditBytes <= 0) this.#refusedBytes ||= bytes;
+      if (this.#creditBytes <= 0 && (this.#queuedBytes > 0 || !this.#takeTurn(this.#memory))) return false;
+      this.#creditBytes -= bytes;
+      this.#useTurn();
+    } else if (bytes > TINY_BYTES) this.#useTurn();
+    this.#lastRevision = revision;
+    return true;
+  }
+
+  setQueued(bytes: number): void {
+    this.#queuedBytes = bytes;
+    if (this.#isBlocked) this.#count();
+  }
+
+  onBlocked(): void {
+    this.#isBlocked = true;
+    this.#count();
+  }
+
+  /** Ends the stream's turn, if it has used it. */
+  onEmptied(): void {
+    [this.#queuedBytes, this.#lastRevision] = [0, 0];
+    if (!this.#isBlocked && this.#turnBytes === 0 && !this.isWaiting) return;
+    this.#isBlocked = false;
+    if (!this.#unusedTurn) [this.#turnBytes, this.#creditBytes] = [0, 0];
+    this.#count();
+    if (this.#memory && this.isWaiting) this.#takeTurn(this.#memory);
+  }
+
+  addLarge(events: readonly Event[]): void {
+    const sharedCopy = sharedRevisionCopy(events);
+    const copy = sharedCopy ?? events;
+    const existing = this.#copies.get(copy);
+    if (existing) return void existing.watchers++;
+    const bytes =
+      (sharedCopy?.bytes ?? totalEventBytes(events)) + (sharedCopy?.eventCount ?? events.length) * EVENT_OBJECT_BYTES;
+    this.#copies.set(copy, { bytes, watchers: 1 });
+    const streams = streamsByCopy.get(copy) ?? new Set();
+    streamsByCopy.set(copy, streams.add(this));
+    if (streams.size === 1) this.#countLarge(bytes);
+  }
+
+  /** Releases one watcher's reference to the events. Events that were never added are ignored. */
+  removeLarge(events: readonly Event[]): void {
+    const copy = sharedRevisionCopy(events) ?? events;
+    const existing = this.#copies.get(copy);
+    if (existing && --existing.watchers === 0) this.#release(copy, existing.bytes);
+  }
+
+  close(): void {
+    for (const [copy, { bytes }] of this.#copies) this.#release(copy, bytes);
+    this.#memory?.events.close();
+    this.#useTurn();
+  }
+
+  #hasRoom(memory: CallAccount, events: readonly Event[], bytes: number): boolean {
+    if (bytes <= TINY_BYTES && !this.#isBlocked) return true;
+    return memory.events.hasRoom(bytes) || Boolean(streamsByCopy.get(sharedRevisionCopy(events) ?? events)?.size);
+  }
+
+  #useTurn(): void {
+    this.#unusedTurn?.cancel();
+    this.#unusedTurn = undefined;
+  }
+
+  /** Asks for a turn, and returns whether it has begun at once. */
+  #takeTurn({ events: reservation }: CallAccount): boolean {
+    if (reservation.isWaiting) return false;
+    const bytes = Math.max(this.#refusedBytes, TURN_BYTES);
+    const begin = (): void => {
+      [this.#turnBytes, this.#creditBytes, this.#refusedBytes] = [bytes, bytes, 0];
+      if (reservation.call.isClosed) return;
+      this.#unusedTurn = this.#clock.after(UNUSED_TURN_MS, () => {
+        this.#useTurn();
+        if (this.#queuedBytes === 0) this.onEmptied();
+      });
+    };
+    if (reservation.tryGrow(bytes)) begin();
+    else reservation.wait(bytes, begin);
+    return !this.isWaiting;
+  }
+
+  #release(copy: object, bytes: number): void {
+    this.#copies.delete(copy);
+    const streams = streamsByCopy.get(copy);
+    const wasFirst = streams?.values().next().value === this;
+    streams?.delete(this);
+    if (!wasFirst) return;
+    this.#countLarge(-bytes);
+    const next = streams?.values().next().value;
+    if (next) next.#countLarge(bytes);
+  }
+
+  #countLarge(changeBytes: number): void {
+    this.#largeBytes += changeBytes;
+    this.#count();
+  }
+
+  #count(): void {
+    this.#memory?.events.set(Math.max(this.#turnBytes, this.#largeBytes, this.#isBlocked ? this.#queuedBytes : 0));
+  }
+}

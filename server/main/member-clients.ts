@@ -1,0 +1,84 @@
+import { SocketAccounts } from "../grpc/listener/socket-accounts.ts";
+import { nodeClock } from "../host/node-clock.ts";
+import { clientLimits } from "../memory/client-limits.ts";
+import { ClientMemory, TOO_LARGE_REMEDY } from "../memory/client-memory.ts";
+import type { Node } from "../node/node.ts";
+import type { LogFields, Logger } from "../ports/logger.ts";
+import type { Metrics } from "../ports/metrics.ts";
+
+/** Refused clients retry, so not every refusal is logged. */
+const WARNING_INTERVAL_MS = 10_000;
+const SHARES = ["requests", "events", "responses"] as const;
+
+/** The memory of a member's clients, on all its client ports, and the warnings and metrics about it. */
+export class MemberClients {
+  readonly accounts: SocketAccounts;
+  readonly #logger: Logger;
+  readonly #nextWarningMs = new Map<string, number>();
+  #node: Node | undefined;
+  #refusals = 0;
+  #evictions = 0;
+
+  constructor(memoryBytes: number, logger: Logger) {
+    this.#logger = logger;
+    const divide = (standingBytes: number) => clientLimits(memoryBytes, this.#dataBytes, standingBytes);
+    const memory: ClientMemory = new ClientMemory(divide, nodeClock, {
+      onEviction: ({ link, standingBytes, inputBytes, responses }, reason) => {
+        this.#evictions++;
+        const fields = {
+          "remote-host": link.host,
+          reason,
+          "held-bytes": standingBytes + inputBytes + responses.reservedBytes,
+        };
+        logger.warn("client memory limit exceeded; closed a connection", fields);
+      },
+      onRefusal: (host) => {
+        this.#refusals++;
+        const fields = { "remote-host": host, "limit-bytes": Math.floor(memory.limits.connectionBytes) };
+        this.#warn("too many client connections; refusing new ones. To allow more, raise the memory limit", fields);
+      },
+      onTooLarge: (remote, neededBytes) => {
+        const sizes = { "needed-bytes": neededBytes, "limit-bytes": Math.floor(memory.limits.maxResponseBytes) };
+        const fields = { remote, ...sizes, remedy: TOO_LARGE_REMEDY };
+        this.#warn("refused a response that is too large for this member's memory", fields);
+      },
+    });
+    this.accounts = new SocketAccounts(memory);
+  }
+
+  /** From now on, the clients get only what this node's data leaves. */
+  shareWith(node: Node): void {
+    this.#node = node;
+  }
+
+  registerMetrics(metrics: Metrics): void {
+    const { memory } = this.accounts;
+    metrics.counterFunc(
+      "kvorum_client_connections_refused_total",
+      "The total number of client connections that were refused for lack of memory.",
+      () => this.#refusals,
+    );
+    metrics.counterFunc(
+      "kvorum_client_connections_evicted_total",
+      "The total number of client connections that were closed to free their memory.",
+      () => this.#evictions,
+    );
+    metrics.gaugeFunc(
+      "kvorum_client_memory_waiting_calls",
+      "The number of calls that wait for each share of the memory.",
+      () => SHARES.map((share) => ({ labels: { share }, value: memory[share].claims.size })),
+    );
+  }
+
+  get #dataBytes(): number {
+    const machine = this.#node?.machine;
+    return machine ? machine.indexMemory.usedBytes + machine.mvcc.cacheBytes : 0;
+  }
+
+  #warn(message: string, fields: LogFields): void {
+    const nowMs = nodeClock.monotonicMs();
+    if (nowMs < (this.#nextWarningMs.get(message) ?? -Infinity)) return;
+    this.#nextWarningMs.set(message, nowMs + WARNING_INTERVAL_MS);
+    this.#logger.warn(message, fields);
+  }
+}
