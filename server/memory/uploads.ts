@@ -8,8 +8,8 @@ import type { IncomingRequest } from "./transport.ts";
 const GRACE_POLLS = 4;
 /** A client that resumes after a pause answers one ping at once, but sends its data before it answers the next. */
 const ANSWERS_WHEN_BLOCKED = 2;
-/** One connection may have wide windows for each such part of the share. It can then send 4 MiB unasked. */
-const BYTES_PER_WIDE_CONNECTION = 2 * 1024 * 1024;
+/** One connection may have wide windows for each such part of the limit on input. It can then send half of it unasked. */
+const BYTES_PER_WIDE_CONNECTION = 8 * 1024 * 1024;
 
 interface UploadsOwner {
   readonly requests: Share;
@@ -111,7 +111,7 @@ export class Uploads {
   /** Returns true once for a connection that sends large requests, while few others have wide windows. */
   grantWideWindows(connection: ConnectionAccount): boolean {
     if (connection.requests.bytes <= SMALL_BYTES || this.#wideConnections.has(connection)) return false;
-    if (this.#wideConnections.size * BYTES_PER_WIDE_CONNECTION >= this.#memory.requests.capacityBytes) return false;
+    if (this.#wideConnections.size * BYTES_PER_WIDE_CONNECTION >= this.#memory.maxInputBytes) return false;
     this.#wideConnections.add(connection);
     return true;
   }

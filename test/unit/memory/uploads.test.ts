@@ -194,7 +194,7 @@ test("at the limit, the waiting requests that hold the most are refused, and no 
   expect([refused, client.account.isClosed]).toEqual([[55, 56, 57, 58, 59, 60, 61, 62, 63], false]);
 });
 
-test("one connection with large requests gets wide windows for each 2 MiB of the share, each once", () => {
+test("one connection with large requests gets wide windows for each 8 MiB of the limit on input, each once", () => {
   const grant = (client, bytes = SMALL_BYTES + 1) => {
     const { call } = client.request(bytes);
     const isGranted = world.memory.uploads.grantWideWindows(client.account);
