@@ -25,6 +25,12 @@ const METADATA_PREFIX = "grpc-metadata-";
 /** The origin of each connection's calls. Reading a certificate is too slow to repeat for every call. */
 const origins = new WeakMap<Socket, CallOrigin>();
 
+/**
+ * The number of copies of a response that the gateway keeps in memory: the JSON string and its bytes. Memory for the
+ * key-value records and for the protobuf encoding is reserved separately.
+ */
+export const JSON_COPIES = 2;
+
 /** The context of a call that arrived through the JSON gateway. */
 export class GatewayCall implements CallContext, ResponseConsumer {
   readonly host: string;
@@ -32,11 +38,6 @@ export class GatewayCall implements CallContext, ResponseConsumer {
   readonly remote: string;
   readonly connection: Socket;
   readonly memory: CallAccount;
-  /**
-   * The number of copies of a response that the gateway keeps in memory: the JSON string and its bytes. Memory for the
-   * key-value records and for the protobuf encoding is reserved separately.
-   */
-  readonly copies = 2;
   readonly #headers: IncomingHttpHeaders;
   readonly #onCancelled: (() => void)[] = [];
   readonly #onFinished: (() => void)[] = [];

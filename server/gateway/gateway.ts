@@ -6,7 +6,7 @@ import type { OutgoingStream } from "../memory/transport.ts";
 import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
-import { GatewayCall } from "./gateway-call.ts";
+import { GatewayCall, JSON_COPIES } from "./gateway-call.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { callStream, callUnary, errorLine, type JsonCallOptions, type JsonExchange } from "./json-exchange.ts";
 import { splitJsonStream } from "./split-json-stream.ts";
@@ -101,7 +101,7 @@ export class Gateway {
    * the connection's, because a handler can keep them in memory after its client has disconnected.
    */
   #openAccount(request: IncomingMessage): CallAccount {
-    const memory = this.#options.accounts.openCall(request.socket);
+    const memory = this.#options.accounts.openCall(request.socket, JSON_COPIES);
     memory.charge(estimateHeaderBytes(request));
     return memory;
   }

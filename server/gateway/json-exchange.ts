@@ -37,7 +37,7 @@ export interface JsonCallOptions {
   readonly maxReceiveBytes: number;
   /** Tracks the memory that clients use (`grpc/socket-accounts`). */
   readonly accounts: {
-    openCall(socket: Socket): CallAccount;
+    openCall(socket: Socket, copies: number): CallAccount;
     onParsed(socket: Socket, bytes: number): void;
   };
   readonly guard: ClientGuard;
@@ -67,7 +67,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     const bytes = method.encode(response);
     [record.response, record.responseBytes] = [response, bytes.length];
     // The protobuf stays in memory until it is converted.
-    memory.onEncoded(method, bytes.length * (call.copies + 1));
+    memory.onEncoded(method, bytes.length * (memory.copies + 1));
     return encodedResponseToJson(method, bytes, call);
   });
 }

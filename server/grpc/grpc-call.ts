@@ -33,8 +33,6 @@ export interface IncomingCall {
  * final status.
  */
 export abstract class GrpcCall implements CallContext, ResponseConsumer, OutgoingStream {
-  /** The number of copies of a response that this transport keeps in memory at a time. */
-  readonly copies = 1;
   /** Tracks the memory that this call uses, which counts toward the server's memory limits for clients. */
   readonly memory: CallAccount;
   isCancelled = false;

@@ -1,14 +1,13 @@
 import { SocketAccounts } from "../grpc/listener/socket-accounts.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { clientLimits } from "../memory/client-limits.ts";
-import { ClientMemory, TOO_LARGE_REMEDY } from "../memory/client-memory.ts";
+import { ClientMemory, SHARE_NAMES, TOO_LARGE_REMEDY } from "../memory/client-memory.ts";
 import type { Node } from "../node/node.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
 import type { Metrics } from "../ports/metrics.ts";
 
 /** Refused clients retry, so not every refusal is logged. */
 const WARNING_INTERVAL_MS = 10_000;
-const SHARES = ["requests", "events", "responses"] as const;
 
 /** The memory of a member's clients, on all its client ports, and the warnings and metrics about it. */
 export class MemberClients {
@@ -66,7 +65,7 @@ export class MemberClients {
     metrics.gaugeFunc(
       "kvorum_client_memory_waiting_calls",
       "The number of calls that wait for each share of the memory.",
-      () => SHARES.map((share) => ({ labels: { share }, value: memory[share].claims.size })),
+      () => SHARE_NAMES.map((share) => ({ labels: { share }, value: memory[share].claims.size })),
     );
   }
 

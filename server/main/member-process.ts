@@ -50,7 +50,7 @@ export async function openMemberProcess(
   const clientPort = new ClientPort(config, logger, guard);
   const { clientServer, peer } = await setUpTls(config, logger);
   const peerTls = { ...peer, ...(peerSecurity && { security: peerSecurity }) };
-  const onOperatorHost = (host: string): void => clientPort.accounts.memory.connections.keepRoomFor(host);
+  const onOperatorHost = (host: string): void => clientPort.clients.accounts.memory.connections.keepRoomFor(host);
   const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal, onOperatorHost });
   const auth = await createServiceAuth(config, logger);
   const tracer = await createTracer(config, logger);
@@ -76,7 +76,8 @@ export function serveClients(member: MemberProcess, node: Node, http: ClientHttp
   const { config, metrics, clientPort, guard } = member;
   const methods = nodeMethods(node, config, member, isHeld);
   const observers = callObservers(methods, metrics, member);
-  const { accounts, clients } = clientPort;
+  const { clients } = clientPort;
+  const { accounts } = clients;
   clients.shareWith(node);
   const maxReceiveBytes = maxMessageBytes(config);
   http.serveGateway(node, methods, { maxReceiveBytes, accounts, guard, clock: nodeClock, ...observers });

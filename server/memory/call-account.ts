@@ -26,6 +26,8 @@ const LOCK_GRANTING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"])
  */
 export class CallAccount {
   readonly connection: ConnectionAccount;
+  /** How many copies of a response the transport holds at a time. The methods for responses reserve them all. */
+  readonly copies: number;
   chargedBytes = 0;
   output: OutgoingStream | undefined;
   /** The request that has, or waits for, a part of the share for requests. */
@@ -40,8 +42,9 @@ export class CallAccount {
   #isClosed = false;
   #isHandlerRunning = false;
 
-  constructor(memory: ClientMemory, connection: ConnectionAccount) {
+  constructor(memory: ClientMemory, connection: ConnectionAccount, copies = 1) {
     this.#memory = memory;
+    this.copies = copies;
     this.connection = connection;
   }
 
@@ -115,7 +118,13 @@ export class CallAccount {
 
   /** Adds to the memory for the response, unless that would have to wait or fail. */
   tryReserveResponse(bytes: number): boolean {
-    return this.response.bytes + bytes <= this.#memory.limits.maxResponseBytes && this.response.tryGrow(bytes);
+    const { response, copies } = this;
+    return response.bytes + bytes * copies <= this.#memory.limits.maxResponseBytes && response.tryGrow(bytes * copies);
+  }
+
+  /** Replaces the memory for the response with that of a message which is already built. */
+  holdResponse(bytes: number): void {
+    this.response.set(bytes * this.copies);
   }
 
   /**
@@ -123,8 +132,9 @@ export class CallAccount {
    * can never fit.
    */
   reserveResponse(bytes: number): Promise<void> | undefined {
-    const tooLarge = this.#memory.checkResponseSize(this.connection, this.response.bytes + bytes);
-    return tooLarge ? Promise.reject(tooLarge) : this.response.grow(bytes);
+    const { response, copies } = this;
+    const tooLarge = this.#memory.checkResponseSize(this.connection, response.bytes + bytes * copies);
+    return tooLarge ? Promise.reject(tooLarge) : response.grow(bytes * copies);
   }
 
   /** Reserves memory before a unary response is encoded, unless its service has done so. */

@@ -8,6 +8,8 @@ import { Share, type Claim, type Holder } from "./share.ts";
 import type { ClientLink } from "./transport.ts";
 import { Uploads } from "./uploads.ts";
 
+export const SHARE_NAMES = ["responses", "events", "requests"] as const;
+
 export const TOO_LARGE_REMEDY = "read the range in pages (limit) or with RangeStream, or give the member more memory";
 
 /** The callbacks through which `ClientMemory` reports what it does to clients. */
@@ -163,7 +165,7 @@ export class ClientMemory {
     this.connections.poll();
     this.uploads.poll();
     const stalled = accounts.filter(({ unreadPolls }) => unreadPolls >= STALL_POLLS);
-    for (const name of ["responses", "events", "requests"] as const) {
+    for (const name of SHARE_NAMES) {
       this.#cancelUnreadOverdraft(this[name]);
       if (this[name].isContended) this.#closeStalled(name, stalled);
       // A connection that has sent its backlog may get the overdraft.
@@ -172,7 +174,7 @@ export class ClientMemory {
   }
 
   /** Closes the largest stalled connections, until the others hold at most a quarter of a share for which calls wait. */
-  #closeStalled(name: "responses" | "events" | "requests", stalled: readonly ConnectionAccount[]): void {
+  #closeStalled(name: (typeof SHARE_NAMES)[number], stalled: readonly ConnectionAccount[]): void {
     const share = this[name];
     let bytes = stalled.reduce((sum, account) => sum + account[name].bytes, 0);
     for (const account of stalled.toSorted((a, b) => b[name].bytes - a[name].bytes)) {

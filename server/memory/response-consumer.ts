@@ -5,8 +5,6 @@ import type { CallAccount } from "./call-account.ts";
 export interface ResponseConsumer extends Origin {
   /** Undefined if the call's memory is not tracked. */
   readonly memory?: CallAccount;
-  /** How many copies of a response the transport holds at a time. */
-  readonly copies: number;
   /** Calls `run` when the response has been sent or dropped, or immediately if that has already happened. */
   onFinished(run: () => void): void;
 }

@@ -25,7 +25,7 @@ export function readPoint(
   if (version && !version.isTombstone) {
     const record = view.record(version);
     if (!record || record.length > SMALL_BYTES) return undefined;
-    if (record.length > TINY_BYTES && memory?.response.tryGrow(record.length) === false) return undefined;
+    if (record.length > TINY_BYTES && memory?.tryReserveResponse(record.length) === false) return undefined;
     view.countLookups(1, 0);
     records.push(record);
   }

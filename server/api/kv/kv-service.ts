@@ -153,7 +153,7 @@ function* readAndEncode(node: Node, request: RangeRequest, { consumer }: CallCon
   const response = completeHeader(node, yield* buildRangeResponse(mvcc, plan));
   // A range is encoded in place only if the transport holds a single copy of the response. Over HTTP, the JSON takes
   // several times the size of the message, so the encoded copy is counted against the memory budget too.
-  yield* response.encode(consumer?.copies === 1);
+  yield* response.encode(consumer?.memory?.copies === 1);
   return response;
 }
 

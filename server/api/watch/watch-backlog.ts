@@ -1,32 +1,27 @@
 import type { Revision } from "../../base/ids.ts";
 import type { CallAccount } from "../../memory/call-account.ts";
 import { TINY_BYTES } from "../../memory/client-limits.ts";
-import { sharedRevisionCopy } from "../../mvcc/history-events.ts";
 import type { Clock, Timer } from "../../ports/clock.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
+import { isQueuedLarge, LargeRevisions } from "./large-revisions.ts";
+import { totalEventBytes } from "./watch-bytes.ts";
 
 /** A stream that has waited for its turn may queue at least this much, so that it does not wait for each revision. */
 const TURN_BYTES = 1024 * 1024;
 /** A turn ends unused after this time, as when its watcher has been canceled. */
 export const UNUSED_TURN_MS = 2000;
 
-/** The streams that have queued each in-memory copy of a large revision. It counts only for the first of them. */
-const streamsByCopy = new WeakMap<object, Set<WatchBacklog>>();
-
 /**
  * Keeps the queue of one watch stream within the member's share for events. A stream accepts events while the share has
  * room for them. Otherwise its watchers fall behind, and read the events from history when the stream's turn has come.
  *
  * The queue counts from the moment when the stream has to wait, because it may then be the last to keep its events in
- * memory. A large revision counts at once, and only once for all streams that got it from the same scan.
+ * memory. A large revision counts at once.
  */
 export class WatchBacklog {
+  readonly large: LargeRevisions = new LargeRevisions(() => this.#count());
   readonly #memory: CallAccount | undefined;
   readonly #clock: Clock;
-  /** For each large revision in the queue: its size, and the number of watchers for which it is queued. */
-  readonly #copies = new Map<object, { readonly bytes: number; watchers: number }>();
-  #largeBytes = 0;
   #queuedBytes = 0;
   #isBlocked = false;
   /** The size of the stream's turn, and the part of it that is still unused. */
@@ -81,35 +76,15 @@ export class WatchBacklog {
     if (this.#memory && this.isWaiting) this.#takeTurn(this.#memory);
   }
 
-  addLarge(events: readonly Event[]): void {
-    const sharedCopy = sharedRevisionCopy(events);
-    const copy = sharedCopy ?? events;
-    const existing = this.#copies.get(copy);
-    if (existing) return void existing.watchers++;
-    const bytes =
-      (sharedCopy?.bytes ?? totalEventBytes(events)) + (sharedCopy?.eventCount ?? events.length) * EVENT_OBJECT_BYTES;
-    this.#copies.set(copy, { bytes, watchers: 1 });
-    const streams = streamsByCopy.get(copy) ?? new Set();
-    streamsByCopy.set(copy, streams.add(this));
-    if (streams.size === 1) this.#countLarge(bytes);
-  }
-
-  /** Releases one watcher's reference to the events. Events that were never added are ignored. */
-  removeLarge(events: readonly Event[]): void {
-    const copy = sharedRevisionCopy(events) ?? events;
-    const existing = this.#copies.get(copy);
-    if (existing && --existing.watchers === 0) this.#release(copy, existing.bytes);
-  }
-
   close(): void {
-    for (const [copy, { bytes }] of this.#copies) this.#release(copy, bytes);
+    this.large.clear();
     this.#memory?.events.close();
     this.#useTurn();
   }
 
   #hasRoom(memory: CallAccount, events: readonly Event[], bytes: number): boolean {
     if (bytes <= TINY_BYTES && !this.#isBlocked) return true;
-    return memory.events.hasRoom(bytes) || Boolean(streamsByCopy.get(sharedRevisionCopy(events) ?? events)?.size);
+    return memory.events.hasRoom(bytes) || isQueuedLarge(events);
   }
 
   #useTurn(): void {
@@ -134,23 +109,7 @@ export class WatchBacklog {
     return !this.isWaiting;
   }
 
-  #release(copy: object, bytes: number): void {
-    this.#copies.delete(copy);
-    const streams = streamsByCopy.get(copy);
-    const wasFirst = streams?.values().next().value === this;
-    streams?.delete(this);
-    if (!wasFirst) return;
-    this.#countLarge(-bytes);
-    const next = streams?.values().next().value;
-    if (next) next.#countLarge(bytes);
-  }
-
-  #countLarge(changeBytes: number): void {
-    this.#largeBytes += changeBytes;
-    this.#count();
-  }
-
   #count(): void {
-    this.#memory?.events.set(Math.max(this.#turnBytes, this.#largeBytes, this.#isBlocked ? this.#queuedBytes : 0));
+    this.#memory?.events.set(Math.max(this.#turnBytes, this.large.bytes, this.#isBlocked ? this.#queuedBytes : 0));
   }
 }

@@ -315,13 +315,13 @@ export class WatchQueue {
     const history = queueState.wantsPrevKv ? HistoryHold.take(this.#options.node) : undefined;
     queueState.lastQueued = { queueState, run, history, controlResponsesBefore: this.#controlCount };
     this.#enqueue(queueState.lastQueued, run.bytes, run.eventCount);
-    if (run.exceedsResponseLimits && !this.#isClosed) this.#backlog.addLarge(events);
+    if (run.exceedsResponseLimits && !this.#isClosed) this.#backlog.large.add(events);
   }
 
   /** Frees what a response has held, once it has left the queue, whether it was sent or dropped. */
   #release(item: QueueItem): void {
     item.history?.release();
-    if (item.queueState && item.run.exceedsResponseLimits) this.#backlog.removeLarge(item.run.events());
+    if (item.queueState && item.run.exceedsResponseLimits) this.#backlog.large.remove(item.run.events());
   }
 
   /**

@@ -44,13 +44,11 @@ export interface WatchSenderOptions {
 export class WatchSender {
   readonly #options: WatchSenderOptions;
   readonly #memory: CallAccount | undefined;
-  readonly #copies: number;
   #isClosed = false;
 
   constructor(options: WatchSenderOptions) {
     this.#options = options;
     this.#memory = options.call.consumer?.memory;
-    this.#copies = options.call.consumer?.copies ?? 1;
   }
 
   /**
@@ -67,11 +65,12 @@ export class WatchSender {
     if (responseOptions && history)
       return this.#thenRelease(this.#sendWithPrevious(response, responseOptions, history));
     const { call } = this.#options;
-    const hasRoom = bytes <= TINY_BYTES || this.#memory?.response.hasRoom(bytes * this.#copies) !== false;
+    const memory = this.#memory;
+    const hasRoom = bytes <= TINY_BYTES || !memory || memory.response.hasRoom(bytes * memory.copies);
     if (responseOptions?.wantsFragments || isLargeResponse(response) || !hasRoom)
       return this.#thenRelease(this.#sendReserved(response, bytes, responseOptions));
     if (call.send(response)) return undefined;
-    this.#memory?.response.set(bytes * this.#copies);
+    memory?.holdResponse(bytes);
     return this.#thenRelease(call.drained());
   }
 
@@ -90,7 +89,7 @@ export class WatchSender {
       if (error instanceof DomainError && error.fault === "response-too-large") return error;
       throw error;
     } finally {
-      this.#memory?.response.set(0);
+      this.#memory?.holdResponse(0);
     }
   }
 
@@ -151,7 +150,7 @@ export class WatchSender {
       } finally {
         group.release();
       }
-      this.#memory?.response.set(bytes * this.#copies);
+      this.#memory?.holdResponse(bytes);
     }
   }
 
@@ -177,12 +176,12 @@ export class WatchSender {
   #tryReserve(bytes: number): boolean {
     const memory = this.#memory;
     if (!memory || memory.response.bytes + bytes <= TINY_BYTES) return true;
-    return memory.tryReserveResponse(bytes * this.#copies);
+    return memory.tryReserveResponse(bytes);
   }
 
   async #waitForMemory(bytes: number): Promise<void> {
-    this.#memory?.response.set(0);
-    await this.#memory?.reserveResponse(bytes * this.#copies);
+    this.#memory?.holdResponse(0);
+    await this.#memory?.reserveResponse(bytes);
   }
 }
 

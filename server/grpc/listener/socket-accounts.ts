@@ -48,8 +48,8 @@ export class SocketAccounts {
     if (account) this.#close(socket, account);
   }
 
-  openCall(socket: Socket): CallAccount {
-    return new CallAccount(this.memory, this.forSocket(socket));
+  openCall(socket: Socket, copies?: number): CallAccount {
+    return new CallAccount(this.memory, this.forSocket(socket), copies);
   }
 
   /**

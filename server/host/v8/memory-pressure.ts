@@ -1,7 +1,6 @@
 import { after } from "../../timers/after.ts";
-import { loadMallocTrim } from "../malloc-trim.ts";
+import { mallocTrim, MAX_TRIMMED_BYTES } from "../malloc-trim.ts";
 import { anonymousBytes } from "./anonymous-memory.ts";
-import { MAX_TRIMMED_BYTES } from "./memory-release.ts";
 
 const MIB = 1024 * 1024;
 /**
@@ -57,14 +56,13 @@ export class MemoryPressure {
 /** Runs a major collection whenever the process nears a container's limit. Does nothing on a system without /proc. */
 export function collectNearLimit(limitBytes: number, gc: NodeJS.GCFunction): void {
   const pressure = new MemoryPressure(limitBytes);
-  let trim: (() => void) | undefined;
   const poll = (): void => {
     const usedBytes = anonymousBytes();
     if (usedBytes === undefined) return;
     if (pressure.isDue(usedBytes)) {
       // Only this flavor returns the heap's empty pages to the kernel at once.
       gc({ type: "major", execution: "sync", flavor: "last-resort" });
-      if (limitBytes <= MAX_TRIMMED_BYTES) (trim ??= loadMallocTrim())?.();
+      if (limitBytes <= MAX_TRIMMED_BYTES) mallocTrim();
     }
     after(pressure.pollMs(usedBytes), poll, { keepsAlive: false, isRough: true });
   };

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { loadMallocTrim } from "../malloc-trim.ts";
+import { mallocTrim, MAX_TRIMMED_BYTES } from "../malloc-trim.ts";
 import { anonymousBytes } from "./anonymous-memory.ts";
 import { tryStartCollection } from "./major-collection.ts";
 
@@ -12,11 +12,6 @@ const MIN_GROWTH_SHARE = 1 / 4;
 const MIN_INTERVAL_MS = 15_000;
 /** Memory also becomes garbage without any growth, for example when clients leave. */
 const MAX_INTERVAL_MS = 240_000;
-/**
- * A trim blocks the event loop for up to 0.3 ms for each MiB that it returns, and glibc cannot trim in parts. A process
- * with more memory outside V8 therefore keeps its freed blocks, and reuses them.
- */
-export const MAX_TRIMMED_BYTES = 384 * 1024 * 1024;
 
 /** What a `MemoryRelease` needs from the process. */
 export interface ReleaseHost {
@@ -72,7 +67,6 @@ export class MemoryRelease {
 
 /** Returns the `MemoryRelease` of this process. Without /proc and glibc, it only collects at the longest interval. */
 export function processMemoryRelease(): MemoryRelease {
-  let trim: (() => void) | undefined;
   return new MemoryRelease({
     usedBytes: () => anonymousBytes() ?? 0,
     v8Bytes: () => {
@@ -80,6 +74,6 @@ export function processMemoryRelease(): MemoryRelease {
       return heapBytes + bufferBytes;
     },
     startCollection: tryStartCollection,
-    trim: () => (trim ??= loadMallocTrim())?.(),
+    trim: mallocTrim,
   });
 }

@@ -16,7 +16,6 @@ import { GrpcServer } from "../../grpc/grpc-server.ts";
 import type { HttpResponder } from "../../grpc/http1/guarded-requests.ts";
 import { httpServers, type HttpServers } from "../../grpc/http1/http-servers.ts";
 import { SharedListener, type Protocols } from "../../grpc/listener/shared-listener.ts";
-import type { SocketAccounts } from "../../grpc/listener/socket-accounts.ts";
 import type { ProcessGuard } from "../../host/process-guard.ts";
 import type { ServerTls } from "../../host/tls/tls-files.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -75,8 +74,6 @@ interface UrlRoles {
  * starts serving.
  */
 export class ClientPort {
-  /** The accounts that track the memory use of client connections, across all URLs. */
-  readonly accounts: SocketAccounts;
   readonly clients: MemberClients;
   readonly #config: Config;
   readonly #logger: Logger;
@@ -101,7 +98,6 @@ export class ClientPort {
     this.#logger = logger;
     this.#guard = guard;
     this.clients = new MemberClients(budgetedMemoryBytes(config.ioThreads), logger);
-    this.accounts = this.clients.accounts;
     const { clientConnections } = computeMaxConnections(openFilesMax(), config.ioThreads);
     this.#connectionLimiter = new ConnectionLimiter(clientConnections, () => {
       logger.warn("too many client connections; refusing new ones. To allow more, raise the open file limit", {
@@ -133,7 +129,7 @@ export class ClientPort {
    * `onFatal` if an I/O thread fails.
    */
   async listen(tls: ServerTls | undefined, onFatal: (error: unknown) => void): Promise<void> {
-    const shared = { tls, accounts: this.accounts, guard: this.#guard, onRejected: this.#onRejected, onFatal };
+    const shared = { tls, accounts: this.clients.accounts, guard: this.#guard, onRejected: this.#onRejected, onFatal };
     this.#ioThreads = Array.from(
       { length: this.#config.ioThreads },
       (_, index) => new IoThread({ ...shared, name: `io-${String(index)}` }),
@@ -155,7 +151,7 @@ export class ClientPort {
    * when there is no quorum.
    */
   startProbes(probes: HttpResponder): void {
-    this.#probes = httpServers(this.#guard, probes, this.accounts);
+    this.#probes = httpServers(this.#guard, probes, this.clients.accounts);
     this.#earlyProbeConnections.start();
   }
 
@@ -184,7 +180,7 @@ export class ClientPort {
       minPingIntervalMs: this.#config.grpcKeepaliveMinTimeMs || DEFAULT_MIN_PING_MS,
       ...(plainHttpHandler && { onPlainRequest: plainHttpHandler }),
       guard: this.#guard,
-      accounts: this.accounts,
+      accounts: this.clients.accounts,
       ...(onReceived && { onReceived }),
       ...(onSent && { onSent }),
       onGarbage: collectYoungAfter,
@@ -235,8 +231,8 @@ export class ClientPort {
   }
 
   #createHttpServers({ all, probes, health, upgrade }: HttpServices): void {
-    this.#health = httpServers(this.#guard, health, this.accounts);
-    const servers = httpServers(this.#guard, all, this.accounts);
+    this.#health = httpServers(this.#guard, health, this.clients.accounts);
+    const servers = httpServers(this.#guard, all, this.clients.accounts);
     this.#http = servers;
     servers.http1.on("upgrade", (request: IncomingMessage, socket: Duplex, head: Buffer) => {
       servers.http1Connections.onUpgrade(socket);
@@ -260,14 +256,14 @@ export class ClientPort {
     const url = must(urls[0], "there is a URL to bind");
     const security = urls.every(isTlsUrl) ? "tls" : urls.some(isTlsUrl) ? "both" : "plain";
     const trackConnection = (socket: Socket): void => {
-      this.accounts.chargeSocketOverhead(socket);
+      this.clients.accounts.chargeSocketOverhead(socket);
       if (security === "both") this.#countIfPlaintext(socket);
     };
     const protocols: Protocols = {
       guard: this.#guard,
       limiter: this.#connectionLimiter,
       isEssential: http === "probes" || http === "health",
-      accounts: this.accounts,
+      accounts: this.clients.accounts,
       http1: (socket) => {
         trackConnection(socket);
         if (http === "none") socket.destroy();

@@ -71,7 +71,7 @@ export class StoreReader {
   /** Reserves memory for a response. Returns undefined if the memory is available immediately, and a promise otherwise. */
   reserveMemory({ consumer }: RequestContext, bytes: number): Promise<void> | undefined {
     const memory = consumer?.memory;
-    return memory?.reserveResponse(bytes * (consumer?.copies ?? 1))?.then(() => {
+    return memory?.reserveResponse(bytes)?.then(() => {
       if (memory.isClosed) throw new DomainError("canceled");
     });
   }
@@ -161,6 +161,5 @@ export class StoreReader {
 /** Grants a request for a few bytes, so that its read continues without a pause. Returns false for any other request. */
 function tryReserveSmall(request: FetchRequest, context: RequestContext | undefined): boolean {
   if (typeof request !== "number" || request > SMALL_BYTES) return false;
-  const consumer = context?.consumer;
-  return request === 0 || consumer?.memory?.response.tryGrow(request * consumer.copies) !== false;
+  return request === 0 || context?.consumer?.memory?.tryReserveResponse(request) !== false;
 }

@@ -14,7 +14,7 @@ export function testMemory(limits = {}) {
   const connect = (host = "a", bytesPerSecond = 0) => {
     const sentBytes = () => (clock.nowMs / 1000) * bytesPerSecond;
     const account = memory.open({ host, receivedBytes: () => 0, sentBytes, close: () => undefined });
-    return Object.assign(account, { call: () => new CallAccount(memory, account) });
+    return Object.assign(account, { call: (copies) => new CallAccount(memory, account, copies) });
   };
   /** Lets time pass poll by poll, and calls `each` before each poll. */
   const pass = async (ms, each = () => {}) => {

@@ -26,14 +26,14 @@ test("a revision that several streams share counts toward only one stream's back
   const revision = Array.from({ length: 1000 }, () => create(EventSchema));
   const { backlogs, counted } = streams(["a", "a", "a"]);
   const [first, second, third] = backlogs;
-  for (const stream of [first, first, second]) stream.addLarge(revision);
-  third.addLarge([...revision]);
-  first.removeLarge(revision);
+  for (const stream of [first, first, second]) stream.large.add(revision);
+  third.large.add([...revision]);
+  first.large.remove(revision);
   expect(counted()).toEqual([364_000, 0, 364_000]);
-  first.removeLarge(revision);
+  first.large.remove(revision);
   expect(counted()).toEqual([0, 364_000, 364_000]);
   second.close();
-  third.removeLarge(revision);
+  third.large.remove(revision);
   expect(counted()).toEqual([0, 0, 364_000]);
 });
 
@@ -116,7 +116,7 @@ function readOverlappingRanges(keyCount: number, rangeCount: number) {
 
 test("events count toward the backlog only once if overlapping ranges are read in one pass", () => {
   const { backlogs, counted } = streams(["a", "a", "a"]);
-  for (const [index, events] of readOverlappingRanges(2000, 3).lists.entries()) backlogs[index].addLarge(events);
+  for (const [index, events] of readOverlappingRanges(2000, 3).lists.entries()) backlogs[index].large.add(events);
   expect(counted()).toEqual([2000 * 305, 0, 0]);
 });
 

@@ -8,7 +8,7 @@ import { MB, testMemory } from "../../memory/test-memory.ts";
 function setUp() {
   const { memory, connect } = testMemory({ responseBytes: MB, maxResponseBytes: 2 * MB });
   const connection = connect();
-  const call = { consumer: { memory: connection.call(), copies: 1 }, send: vi.fn(() => true) };
+  const call = { consumer: { memory: connection.call() }, send: vi.fn(() => true) };
   const sender = new WatchSender({ node: {}, call, fragmentBytes: Infinity });
   return { memory, connection, call, send: (bytes) => sender.send(create(WatchResponseSchema), bytes, undefined) };
 }

@@ -79,7 +79,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const sent: WatchResponse[] = [];
   const reading = Promise.withResolvers<void>();
   const call = {
-    consumer: { memory, copies: 1 },
+    consumer: { memory },
     metadata: (name: string) => (name === "client-api-version" ? "3.6" : undefined),
     origin: { drain: vi.fn() },
     onCancelled: () => undefined,

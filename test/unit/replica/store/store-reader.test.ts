@@ -92,9 +92,21 @@ function* reserving(bytes, result = () => "done") {
 }
 
 test("a small response is reserved without a pause, in as many copies as its transport holds", () => {
-  const memory = testMemory().connect().call();
-  expect(setUp().reader.run(reserving(5000), { isCancelled: false, consumer: { memory, copies: 2 } })).toBe("done");
+  const memory = testMemory().connect().call(2);
+  expect(setUp().reader.run(reserving(5000), { isCancelled: false, consumer: { memory } })).toBe("done");
   expect(memory.response.bytes).toBe(10_000);
+});
+
+test("small reservations cannot add up to more than the largest response", async () => {
+  const memory = testMemory({ maxResponseBytes: 100_000 }).connect().call();
+  const work = (function* () {
+    yield 60_000;
+    yield 60_000;
+  })();
+  const { clock } = testMemory();
+  const replica = { machine: { mvcc: {} } };
+  const reader = new StoreReader(replica, new Pins(), new WorkQueue(clock, SLICED_WORK), clock, undefined);
+  await expect(reader.run(work, { consumer: { memory } })).rejects.toMatchObject({ fault: "response-too-large" });
 });
 
 /** Starts a read, and lets it run until it waits for the memory that another response holds. */
@@ -105,7 +117,7 @@ async function startWaitingRead() {
   const [holder, waiter] = [connect().call(), connect().call()];
   void holder.reserveResponse(MB);
   const work = reserving(MB, () => ({ pinsAfterWait: pins.count }));
-  const read = reader.run(work, { isCancelled: false, consumer: { memory: waiter, copies: 1 } });
+  const read = reader.run(work, { isCancelled: false, consumer: { memory: waiter } });
   while (!memory.responses.isContended) await nextIteration();
   return { replica, pins, clock, read, waiter, freeMemory: () => holder.close() };
 }
