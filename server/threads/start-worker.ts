@@ -1,6 +1,7 @@
+import { readFileSync, realpathSync } from "node:fs";
 import { Worker, type WorkerOptions } from "node:worker_threads";
 
-/** The source of each worker thread. The build bundles each one under its name, beside the executables. */
+/** The source of each worker thread. The build bundles each one into a single file of that name, beside the executables. */
 export const WORKERS = {
   "decode-policy-worker": "server/main/policy/decode-policy-worker",
   "hash-thread-worker": "server/cli/etcdutl/hash-thread-worker",
@@ -10,8 +11,35 @@ export const WORKERS = {
   "read-thread-worker": "server/host/store/read-thread-worker",
 } as const;
 
+type WorkerName = keyof typeof WORKERS;
+
+/** The address space for a worker's compiled code. V8's default counts against LimitDATA with hundreds of MiB. */
+const CODE_RANGE_MIB = 32;
+const IS_BUILT = !import.meta.url.endsWith(".ts");
+const bundles = new Map<WorkerName, Buffer>();
+
 /** Starts a worker thread, from its source in the repository and from its bundle in the build. */
-export function startWorker(name: keyof typeof WORKERS, options?: WorkerOptions): Worker {
-  const path = import.meta.url.endsWith(".ts") ? `../../${WORKERS[name]}.ts` : `./${name}.js`;
-  return new Worker(new URL(path, import.meta.url), options);
+export function startWorker(name: WorkerName, options?: WorkerOptions): Worker {
+  leaveRemovedDirectory();
+  const limited = { ...options, resourceLimits: { codeRangeSizeMb: CODE_RANGE_MIB, ...options?.resourceLimits } };
+  if (!IS_BUILT) return new Worker(new URL(`../../${WORKERS[name]}.ts`, import.meta.url), limited);
+  return new Worker((bundles.get(name) ?? readBundle(name)).toString(), { ...limited, eval: true });
+}
+
+/** Reads the code of all workers now. An upgrade may remove or replace the files before a worker is first needed. */
+export function loadWorkers(): void {
+  if (IS_BUILT) for (const name of Object.keys(WORKERS) as WorkerName[]) bundles.set(name, readBundle(name));
+}
+
+function readBundle(name: WorkerName): Buffer {
+  return readFileSync(new URL(`./${name}.js`, import.meta.url));
+}
+
+/** Node cannot start a worker in a working directory that has been removed. The data's paths are absolute by now. */
+function leaveRemovedDirectory(): void {
+  try {
+    realpathSync.native(".");
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") process.chdir("/");
+  }
 }

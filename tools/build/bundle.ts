@@ -92,19 +92,24 @@ const COMPACT_OUTPUT: OutputOptions = {
   minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
 };
 
-/** The server's executables, and the worker threads that they load from the same folder. */
+/** The server's executables. */
 const SERVER: Program = {
   entries: {
     etcd: "server/cli/etcd-main",
     etcdutl: "server/cli/etcdutl-main",
     kvorum: "server/cli/kvorum-main",
     "compiled-program": "server/host/v8/compiled-program",
-    ...WORKERS,
   },
   libraries: ["yaml"],
   // CommonJS, because V8 can export the bytecode that it has compiled at run time only for scripts, not for ES modules.
   output: { dir: SERVER_FOLDER, format: "cjs", strict: true, dynamicImportInCjs: false },
 };
+
+/** A worker loads no other file, because a running member must not need its installation. */
+const SERVER_WORKERS: readonly Program[] = Object.entries(WORKERS).map(([name, module]) => ({
+  entries: { [name]: module },
+  output: { ...SERVER.output, codeSplitting: false, postFooter: `//# sourceURL=${name}.js` },
+}));
 
 /**
  * The operator's executable, and the two modules with which `npm run verify -- operator-idle` runs the operator against
@@ -132,7 +137,8 @@ const COMMAND_LINE: Program = {
  */
 export async function bundle(folder: string, { withTools }: { readonly withTools: boolean }): Promise<void> {
   const modules: string[] = [];
-  for (const program of [SERVER, OPERATOR, COMMAND_LINE]) modules.push(...(await bundleProgram(folder, program)));
+  for (const program of [SERVER, ...SERVER_WORKERS, OPERATOR, COMMAND_LINE])
+    modules.push(...(await bundleProgram(folder, program)));
   if (withTools) modules.push(...(await bundleTools(folder)));
   const packages = bundledPackages(modules);
   writeFileSync(join(folder, LICENSES_FILE), thirdPartyLicenses(packages));

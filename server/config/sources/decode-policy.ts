@@ -1,11 +1,10 @@
-import type * as Yaml from "yaml";
+import * as yaml from "yaml";
 import { messageOf } from "../../base/message-of.ts";
 import { parsePolicy } from "../../policy/parse-policy.ts";
 import { PolicyError, type PolicyPath } from "../../policy/policy-error.ts";
 import type { Policy } from "../../policy/policy.ts";
 import { accepted, rejected, type Parsed } from "../parsed.ts";
 import { fileText } from "./file-text.ts";
-import { loadYamlLibrary } from "./go-yaml.ts";
 
 /** Decodes and validates a policy file in YAML or JSON. The reason for a rejection names the line. */
 export function decodePolicy(bytes: Uint8Array): Parsed<Policy> {
@@ -17,7 +16,6 @@ export function decodePolicy(bytes: Uint8Array): Parsed<Policy> {
 }
 
 function parsePolicyText(text: string): Parsed<Policy> {
-  const yaml = loadYamlLibrary();
   const lineCounter = new yaml.LineCounter();
   const atLine = (offset: number, problem: string): Parsed<Policy> =>
     rejected(`line ${String(lineCounter.linePos(offset).line)}: ${problem}`);
@@ -30,13 +28,13 @@ function parsePolicyText(text: string): Parsed<Policy> {
     return accepted(parsePolicy(document?.toJS({ maxAliasCount: -1 })));
   } catch (error) {
     if (!(error instanceof PolicyError) || !document) throw error;
-    return atLine(offsetOf(document, error.path, yaml), error.message);
+    return atLine(offsetOf(document, error.path), error.message);
   }
 }
 
 /** Returns the position of a value in the text. A missing or inherited value has the position of its parent. */
-function offsetOf(document: Yaml.Document.Parsed, path: PolicyPath, yaml: typeof Yaml): number {
+function offsetOf(document: yaml.Document.Parsed, path: PolicyPath): number {
   const node: unknown = document.getIn(path, true);
   if (yaml.isNode(node) && node.range) return node.range[0];
-  return path.length === 0 ? 0 : offsetOf(document, path.slice(0, -1), yaml);
+  return path.length === 0 ? 0 : offsetOf(document, path.slice(0, -1));
 }

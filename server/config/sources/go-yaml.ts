@@ -22,7 +22,7 @@ export function coerceYamlBoolean(value: unknown): unknown {
  * Loads the `yaml` package on first use, because most members start without a configuration file. The build bundles the
  * package into a file of its own.
  */
-export function loadYamlLibrary(): typeof Yaml {
+function loadYamlLibrary(): typeof Yaml {
   return createRequire(import.meta.url)(import.meta.url.endsWith(".ts") ? "yaml" : "./yaml.js") as typeof Yaml;
 }
 
