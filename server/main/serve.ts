@@ -54,7 +54,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     if (node.impairment.isStopAnnounced) return;
     warnOfUpgrade(node.machine, config, logger);
     serveClients(member, node, http);
-    await notifyReady(logger);
+    notifyReady(logger);
   } catch (error) {
     onFatal(error);
   }

@@ -7,7 +7,7 @@ import { cryptoRandom } from "../../host/crypto-random.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { notifyReady } from "../../host/notify-ready.ts";
 import { trustSystemCAs } from "../../host/x509/system-cas.ts";
-import { openFilesMax } from "../../host/open-files-max.ts";
+import { openFilesMax } from "../../host/process-limits.ts";
 import { jsonLogger } from "../../observability/json-logger.ts";
 import { standardStream } from "../../observability/standard-stream.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -64,7 +64,7 @@ async function start(flags: FlagValues): Promise<void> {
   onShutdownSignal(async () => {
     gateway.close();
   });
-  await notifyReady(logger);
+  notifyReady(logger);
 }
 
 function parseSilenceTimeout(flags: FlagValues): number | undefined {

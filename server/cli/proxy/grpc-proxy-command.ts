@@ -71,7 +71,7 @@ async function start(flags: FlagValues): Promise<void> {
     port.close();
     await proxy.close();
   });
-  await notifyReady(logger);
+  notifyReady(logger);
 }
 
 async function createUpstream(flags: FlagValues, tls: UpstreamTls | undefined, logger: Logger): Promise<Upstream> {

@@ -9,7 +9,7 @@ import { httpServers } from "../../grpc/http1/http-servers.ts";
 import { listenTarget } from "../../grpc/listener/listen-target.ts";
 import type { ListenerTls } from "../../grpc/listener/connection-setup.ts";
 import { SharedListener } from "../../grpc/listener/shared-listener.ts";
-import { openFilesMax } from "../../host/open-files-max.ts";
+import { openFilesMax } from "../../host/process-limits.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { ProxyStartupError } from "../proxy-main.ts";

@@ -51,7 +51,7 @@ async function convert(config: Config, folder: DataFolder, logger: Logger): Prom
       freeBytes,
       random: cryptoRandom,
       logger,
-      onProgress: conversionProgress(logger, () => void extendStartTimeout(logger)),
+      onProgress: conversionProgress(logger, () => extendStartTimeout(logger)),
     });
   } finally {
     await lock?.release();

@@ -15,27 +15,21 @@ function collectingLogger() {
 test.each([
   ["in the file system", () => join(tempFolder(), "notify")],
   ["with an abstract name", () => `@kvorum-test-${String(process.pid)}`],
-])(
-  "notifies a service manager that listens %s once, and unsets NOTIFY_SOCKET so that child processes cannot use it",
-  async (_where, makeAddress) => {
-    const address = makeAddress();
-    const receivedMessage = await serviceManager(address);
-    vi.stubEnv("NOTIFY_SOCKET", address);
-    onTestFinished(() => void vi.unstubAllEnvs());
-    const { lines, logger } = collectingLogger();
-    await notifyReady(logger);
-    expect(await receivedMessage()).toBe("READY=1");
-    expect(process.env["NOTIFY_SOCKET"]).toBeUndefined();
-    await notifyReady(logger);
-    expect(lines).toEqual(["successfully notified init daemon"]);
-  },
-);
-
-test("logs one line if the service manager cannot be notified", async () => {
-  vi.stubEnv("NOTIFY_SOCKET", "/nowhere/notify");
-  vi.stubEnv("PATH", "/nowhere");
+])("notifies a service manager that listens %s", async (_where, makeAddress) => {
+  const address = makeAddress();
+  const receivedMessage = await serviceManager(address);
+  vi.stubEnv("NOTIFY_SOCKET", address);
   onTestFinished(() => void vi.unstubAllEnvs());
   const { lines, logger } = collectingLogger();
-  await notifyReady(logger);
+  notifyReady(logger);
+  expect(await receivedMessage()).toBe("READY=1");
+  expect(lines).toEqual(["successfully notified init daemon"]);
+});
+
+test("logs one line if the service manager cannot be notified", () => {
+  vi.stubEnv("NOTIFY_SOCKET", "/nowhere/notify");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { lines, logger } = collectingLogger();
+  notifyReady(logger);
   expect(lines).toEqual([expect.stringMatching(/^failed to notify systemd for readiness/)]);
 });

@@ -1,4 +1,4 @@
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { expect, onTestFinished } from "vitest";
 
@@ -12,17 +12,12 @@ print("listens", flush=True)
 while True: print(listener.recv(4096).decode(), flush=True)
 `;
 
-const isInstalled = (program: string): boolean => spawnSync(program, ["--version"]).error === undefined;
-
 /**
  * Simulates systemd for one test. `address` has the format of NOTIFY_SOCKET. Returns a function that reads the next
  * message.
  */
 export async function serviceManager(address: string): Promise<() => Promise<string | undefined>> {
   // The listener is written in Python, because Node does not support Unix datagram sockets.
-  const missing = ["systemd-notify", "python3"].filter((program) => !isInstalled(program));
-  if (missing.length > 0)
-    throw new Error(`this test needs ${missing.join(" and ")}: install Debian's systemd and python3`);
   const manager = spawn("python3", ["-c", PROGRAM, address], { stdio: ["ignore", "pipe", "inherit"] });
   onTestFinished(() => void manager.kill());
   const lines = createInterface(manager.stdout)[Symbol.asyncIterator]();

@@ -15,16 +15,7 @@ import {
 } from "../step.ts";
 
 /** What the files of `test/integration` need between them. */
-export const PROCESS_NEEDS: readonly Need[] = [
-  "Linux",
-  "curl",
-  "openssl",
-  "ss",
-  "ps",
-  "strace",
-  "python3",
-  "systemd-notify",
-];
+export const PROCESS_NEEDS: readonly Need[] = ["Linux", "curl", "openssl", "ss", "ps", "strace", "python3"];
 
 /** The tests of Kvorum's own processes. */
 export const SERVER_STEPS: readonly Step[] = [
