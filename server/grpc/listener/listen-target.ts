@@ -1,4 +1,4 @@
-import net, { type BoundSocket } from "node:net";
+import net, { type BoundSocket, type ListenOptions } from "node:net";
 
 /** The address that a listener binds to: a host and port, or the path of a Unix socket. */
 export type ListenTarget =
@@ -23,8 +23,11 @@ export function listenTarget(
  * Returns the argument for `listen`. An IPv4 address is bound here, because `listen` would first look up the address
  * and compile Node's regular expression for IPv6, which adds 12 ms to startup. Node versions other than the pinned one
  * may lack `BoundSocket`.
+ *
+ * As in Go, `::` falls back to IPv4 on a kernel without IPv6. Node does that if it gets no host.
  */
-export function bindIfIpv4(target: ListenTarget): ListenTarget | BoundSocket {
+export function listenArgument(target: ListenTarget): ListenOptions | BoundSocket {
+  if ("host" in target && target.host === "::") return { ...target, host: undefined };
   if (!("host" in target && net.isIPv4(target.host) && "BoundSocket" in net)) return target;
   try {
     return new net.BoundSocket(target);

@@ -6,7 +6,7 @@ import { setupShare } from "../../scheduling/connection-schedulers.ts";
 import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { ConnectionSetup, type ListenerTls, type Protocol, type ProtocolHandlers } from "./connection-setup.ts";
 import { listenIpv6Companion } from "./ipv6-companion.ts";
-import { ALL_ADDRESSES, bindIfIpv4, type ListenTarget } from "./listen-target.ts";
+import { ALL_ADDRESSES, listenArgument, type ListenTarget } from "./listen-target.ts";
 import type { SocketAccounts } from "./socket-accounts.ts";
 
 /** The handlers of a listener's connections, and their limits. */
@@ -77,7 +77,7 @@ export class SharedListener {
   async listen(target: ListenTarget, { isIpv4Only = false }: { readonly isIpv4Only?: boolean } = {}): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
-      this.#server.listen(bindIfIpv4(target), BACKLOG, () => {
+      this.#server.listen(listenArgument(target), BACKLOG, () => {
         this.#server.off("error", reject);
         resolve();
       });

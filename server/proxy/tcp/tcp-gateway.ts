@@ -64,7 +64,8 @@ export class TcpGateway {
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
       // As in Go, 0.0.0.0 includes IPv6. Without a host, Node listens on both families if the machine has them.
-      this.#server.listen({ ...(target.host === "0.0.0.0" ? { port: target.port } : target), backlog: BACKLOG }, () => {
+      const host = target.host === "0.0.0.0" || target.host === "::" ? undefined : target.host;
+      this.#server.listen({ host, port: target.port, backlog: BACKLOG }, () => {
         this.#server.off("error", reject);
         resolve();
       });
