@@ -1,6 +1,8 @@
 import { machineMemoryBytes } from "../machine-memory.ts";
 
 const PERCENTAGE_FLAG = "--max-old-space-size-percentage=";
+/** The script and its arguments, before `kvorum etcd` removes its command's name. */
+const ARGUMENTS = process.argv.slice(1);
 
 /**
  * Starts the program again in the same process if Node has sized V8's heap from a soft limit. The heap's limit cannot
@@ -10,7 +12,9 @@ export function fitHeapToMemory(): void {
   const flag = process.execArgv.find((each) => each.startsWith(PERCENTAGE_FLAG));
   const memoryBytes = machineMemoryBytes();
   if (flag === undefined || (process.constrainedMemory() || Infinity) >= memoryBytes) return;
+  // Node has replaced the bytes of a key that is not UTF-8, and cannot pass them on.
+  if (ARGUMENTS.some((each) => each.includes("\ufffd"))) return;
   const heapMib = Math.floor((memoryBytes * Number(flag.slice(PERCENTAGE_FLAG.length))) / 100 / 2 ** 20);
   const flags = process.execArgv.map((each) => (each === flag ? `--max-old-space-size=${String(heapMib)}` : each));
-  process.execve?.(process.execPath, [process.argv0, ...flags, ...process.argv.slice(1)]);
+  process.execve?.(process.execPath, [process.argv0, ...flags, ...ARGUMENTS]);
 }
