@@ -1,4 +1,6 @@
+import { nameProcess } from "../host/name-process.ts";
 import { useNativeCrc32c } from "../host/native-crc32c.ts";
+import { fitThreadPool } from "../host/thread-limit.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
 import { rawArguments, validateUtf8Arguments } from "./io/raw-arguments.ts";
 
@@ -9,23 +11,29 @@ void main(process.argv.slice(2));
  * a member.
  */
 async function main(args: readonly string[]): Promise<void> {
-  const [command, ...rest] = args;
   const problem = validateUtf8Arguments(rawArguments(args), "ETCD_");
   if (problem !== undefined) {
     process.stderr.write(`Error: ${problem}\n`);
     process.exitCode = 2;
-  } else if (command === "gateway") {
-    const { gatewayMain } = await import("./proxy/gateway-command.ts");
-    tuneCollector();
-    await gatewayMain(rest);
-  } else if (command === "grpc-proxy") {
-    const { grpcProxyMain } = await import("./proxy/grpc-proxy-command.ts");
-    tuneCollector();
-    await grpcProxyMain(rest);
-  } else {
-    const { etcdMain } = await import("./etcd.ts");
-    useNativeCrc32c();
-    tuneCollector();
-    await etcdMain(args);
+    return;
   }
+  const run = await loadCommand(args[0]);
+  tuneCollector();
+  fitThreadPool();
+  nameProcess("etcd", args);
+  await run(args);
+}
+
+async function loadCommand(command: string | undefined): Promise<(args: readonly string[]) => Promise<void>> {
+  if (command === "gateway") {
+    const { gatewayMain } = await import("./proxy/gateway-command.ts");
+    return (args) => gatewayMain(args.slice(1));
+  }
+  if (command === "grpc-proxy") {
+    const { grpcProxyMain } = await import("./proxy/grpc-proxy-command.ts");
+    return (args) => grpcProxyMain(args.slice(1));
+  }
+  const { etcdMain } = await import("./etcd.ts");
+  useNativeCrc32c();
+  return etcdMain;
 }

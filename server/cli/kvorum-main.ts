@@ -1,4 +1,5 @@
 import { useNativeCrc32c } from "../host/native-crc32c.ts";
+import { fitThreadPool } from "../host/thread-limit.ts";
 import { tuneCollector } from "../host/v8/tune-collector.ts";
 import { exitWithParent } from "./dev/exit-with-parent.ts";
 
@@ -18,6 +19,7 @@ async function main(): Promise<void> {
     const { kvorumMain } = await import("./kvorum.ts");
     useNativeCrc32c();
     tuneCollector();
+    fitThreadPool();
     await kvorumMain(process.argv.slice(2));
   }
 }

@@ -2,6 +2,7 @@ import type { Command } from "commander";
 import type { Config } from "../config/config.ts";
 import type { ServerUrl } from "../config/values/server-url.ts";
 import { PermitKey } from "../host/credentials/permit-key.ts";
+import { nameProcess } from "../host/name-process.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
 import type { PermitRecipient } from "../data-dir/permits/validate-permit.ts";
@@ -111,6 +112,7 @@ While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and report
     --data-dir /var/lib/kvorum -- --quota-backend-bytes=8589934592`,
     )
     .action(async (_etcdFlags: unknown, flags: MemberFlags, command: Command) => {
+      nameProcess("kvorum", process.argv.slice(2));
       const pod = parsePodSettings(flags);
       const { config, warnings } = memberConfig(pod, command.args);
       const key = PermitKey.parse(flags.permitPublicKey);

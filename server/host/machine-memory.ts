@@ -1,5 +1,5 @@
 import { totalmem } from "node:os";
-import { cgroupMemoryLimit } from "./cgroup-memory.ts";
+import { cgroupMemoryLimit } from "./cgroup-limits.ts";
 
 let memoryBytes: number | undefined;
 

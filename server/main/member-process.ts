@@ -20,6 +20,8 @@ import { callObservers, nodeMethods, type MethodDependencies } from "./node-serv
 import { MemberPolicy } from "./policy/member-policy.ts";
 import { resolveDataFolder } from "./start-member.ts";
 import { DataVerifier } from "./verification/data-verifier.ts";
+import { loadWorkers } from "../threads/start-worker.ts";
+import { requireThreads } from "../host/thread-limit.ts";
 
 /**
  * The components that a member's process has before its node starts. Both `etcd` and `kvorum member` go through the same
@@ -45,6 +47,8 @@ export async function openMemberProcess(
   { onFatal, guard }: FailureHandling,
   peerSecurity?: PeerSecurity,
 ): Promise<MemberProcess> {
+  requireThreads(config.ioThreads);
+  loadWorkers();
   const metrics = prometheusMetrics();
   registerBugMetrics(guard, metrics);
   const clientPort = new ClientPort(config, logger, guard);

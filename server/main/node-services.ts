@@ -14,6 +14,7 @@ import type { BoundMethod } from "../rpc/service.ts";
 import { maxMessageBytes } from "./listeners/client-port.ts";
 import type { MemberPolicy } from "./policy/member-policy.ts";
 import { slowCallFields } from "./slow-requests.ts";
+import { processMemory } from "../observability/process-memory.ts";
 
 /** The parts of a member's process that its gRPC methods use. */
 export interface MethodDependencies {
@@ -84,7 +85,7 @@ export function nodeHttpSources(node: Node, metrics: ScrapableMetrics): HttpSour
 
 /** Returns the variables for /debug/vars: those of Go's expvar and etcd that have an equivalent here. */
 function debugVariables(node: Node): Readonly<Record<string, unknown>> {
-  const { rss, heapTotal, heapUsed } = process.memoryUsage();
+  const { rss, heapTotal, heapUsed } = processMemory();
   const { leader, term, commitIndex, appliedIndex } = node.raftStatus;
   return {
     cmdline: maskSecrets(process.argv),

@@ -4,6 +4,9 @@
  */
 const SIGHUP_VARIABLE = "KVORUM_SIGHUP";
 
+/** These would terminate Node. They have no effect on a Go program, and scripts send some after they rotate a log. */
+const IGNORED_SIGNALS = ["SIGUSR1", "SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGXCPU", "SIGIO", "SIGPWR"] as const;
+
 /** Checks whether the launcher reported that the process was started with SIGHUP ignored. */
 export function isUnderNohup(): boolean {
   return process.env[SIGHUP_VARIABLE] === "ignored";
@@ -18,6 +21,7 @@ export function isUnderNohup(): boolean {
  */
 export function onShutdownSignal(stop: (signal: NodeJS.Signals) => Promise<void>): void {
   if (process.env[SIGHUP_VARIABLE] !== "default") process.on("SIGHUP", () => undefined);
+  for (const signal of IGNORED_SIGNALS) process.on(signal, () => undefined);
   let isStopping = false;
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.on(signal, () => {

@@ -3,11 +3,12 @@ import { getHeapStatistics } from "node:v8";
 import type { Registry } from "prom-client";
 import { collectGcPauses } from "./gc-pauses.ts";
 import { registerCallbackMetric } from "./callback-metric.ts";
+import { processMemory, type ProcessMemory } from "./process-memory.ts";
 
 /** The statistics that are read from Node at each scrape. */
 interface RuntimeStats {
   readonly heap: ReturnType<typeof getHeapStatistics>;
-  readonly memory: NodeJS.MemoryUsage;
+  readonly memory: ProcessMemory;
   readonly handles: number;
 }
 
@@ -91,7 +92,7 @@ function readRuntimeStats(): RuntimeStats {
   });
   return (cachedStats = {
     heap: getHeapStatistics(),
-    memory: process.memoryUsage(),
+    memory: processMemory(),
     handles: process.getActiveResourcesInfo().length,
   });
 }

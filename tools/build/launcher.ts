@@ -43,7 +43,7 @@ const OPERATOR_HEAP_GROWING_PERCENT = 15;
 
 /**
  * The flags with which the pinned Node runs the server. `server/host/v8/tune-collector.ts` sets more. SIGUSR1
- * terminates a server, as it does in Go, instead of opening the debugger.
+ * must not open the debugger.
  */
 export const NODE_FLAGS = [
   "--no-warnings",
@@ -84,12 +84,43 @@ const REFUSE_OLD_NODE = `version=$("$own" --version)
       exit 1
     fi`;
 
+/** A host sets these for other programs. Each would stop Node, fill the log, or switch off the verification of TLS. */
+const FOREIGN_VARIABLES = [
+  "NODE_CHANNEL_FD",
+  "NODE_DEBUG",
+  "NODE_DEBUG_NATIVE",
+  "NODE_ICU_DATA",
+  "NODE_OPTIONS",
+  "NODE_TLS_REJECT_UNAUTHORIZED",
+  "NODE_UNIQUE_ID",
+  "NODE_V8_COVERAGE",
+];
+
+/**
+ * Shell code that explains why a unit's sandbox ends Node before any script runs. It costs one more start of Node, so it
+ * runs only in a service of systemd.
+ */
+const EXPLAIN_SANDBOX = `try_node() { (ulimit -c 0; "$node" "$@" --eval '' </dev/null; exit $?) >/dev/null 2>&1; }
+if [ -n "$INVOCATION_ID" ] && [ ! -t 2 ]; then
+  try_node
+  case $? in
+    0) problem= ;;
+    159) problem="SystemCallFilter kills Node.js: allow all of @system-service and @pkey" ;;
+    *) problem="Node.js cannot start: raise TasksMax, LimitNPROC, LimitAS, LimitDATA and LimitNOFILE, or remove them"
+       if try_node --jitless; then problem="Node.js cannot compile code: set MemoryDenyWriteExecute=no, and let SELinux allow execmem"; fi ;;
+  esac
+  if [ -n "$problem" ]; then echo "$0: in this systemd unit, $problem" >&2; exit 1; fi
+fi
+`;
+
 /**
  * Returns the text of an executable: a shell script that replaces itself with the pinned Node. A checkout has that Node
  * in node_modules. An installed package fetches it (`tools/node/fetch.js`). The last resort is the `node` on the PATH,
  * if it is new enough.
  */
 export function launcher(main: string, flags: readonly string[] = NODE_FLAGS): string {
+  // The plugin leaves OpenSSL's configuration to the credential programs that it starts.
+  const forServer = main.startsWith(SERVER_FOLDER) ? `unset OPENSSL_CONF\n${EXPLAIN_SANDBOX}` : "";
   return `#!/bin/sh
 # Made by "npm run build".
 self=$0
@@ -116,6 +147,8 @@ if [ -z "$node" ]; then
     node=$own
   fi
 fi
+unset ${FOREIGN_VARIABLES.join(" ")}
+${forServer}export NODE_OPTIONS="$KVORUM_NODE_OPTIONS"
 UV_THREADPOOL_SIZE=\${UV_THREADPOOL_SIZE:-${THREAD_POOL_SIZE}}
 MALLOC_ARENA_MAX=\${MALLOC_ARENA_MAX:-${MALLOC_ARENAS}}
 # If this folder is writable, the first start caches the code that the build has not precompiled.
@@ -129,7 +162,8 @@ if [ -r /proc/self/status ]; then
   done </proc/self/status
 fi
 export KVORUM_SIGHUP
-exec "$node" ${flags.join(" ")} "$dist/${main}" "$@"
+# Older Nodes have node:ffi only with this flag, and a member needs it to notify systemd.
+exec "$node" \${NOTIFY_SOCKET:+--experimental-ffi} ${flags.join(" ")} "$dist/${main}" "$@"
 `;
 }
 

@@ -48,7 +48,7 @@ const CONDITIONS = {
   spin: installed("spin"),
   ss: installed("ss", "iproute2"),
   strace: installed("strace"),
-  "systemd-notify": installed("systemd-notify", "systemd"),
+  systemd: installed("systemctl", "systemd"),
   zstd: installed("zstd"),
 } as const;
 

@@ -6,7 +6,7 @@ import { pause } from "../../ports/pause.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
 import type { ReservedSpace } from "../disk/reserved-space.ts";
 import { nodeClock } from "../node-clock.ts";
-import { openFilesMax } from "../open-files-max.ts";
+import { openFilesMax } from "../process-limits.ts";
 import { HeldFiles } from "./held-files.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { checkManifestAndLogs, withRecoveryAdvice } from "./leveldown-damage.ts";

@@ -55,9 +55,10 @@ async function withDatabaseLock<T>(folder: string, work: () => Promise<T>): Prom
   const scratch = join(folder, LOCK_FOLDER);
   try {
     await nodeDisk.makeFolder(scratch);
-    // If root's command is interrupted, the member must be able to delete the folder. Only root can change the owner.
+    // If root's command is interrupted, the member must be able to delete the folder. A unit's filter may kill
+    // any other user for this call.
     const { uid, gid } = await stat(folder);
-    await chown(scratch, uid, gid).catch(() => undefined);
+    if (process.getuid?.() === 0) await chown(scratch, uid, gid).catch(() => undefined);
     const lock = await borrowProcessLock(folder, scratch);
     try {
       return await work();

@@ -7,7 +7,7 @@ import { must } from "../../base/assert.ts";
 import type { Config } from "../../config/config.ts";
 import { collectYoungAfter } from "../../host/v8/young-collection.ts";
 import { computeMaxConnections } from "../../config/features/max-connections.ts";
-import { openFilesMax } from "../../host/open-files-max.ts";
+import { openFilesMax } from "../../host/process-limits.ts";
 import { isTlsUrl, type ServerUrl } from "../../config/values/server-url.ts";
 import { ConnectionLimiter } from "../../grpc/listener/connection-limiter.ts";
 import type { GrpcConnection } from "../../grpc/grpc-connection.ts";

@@ -11,7 +11,7 @@ import type { ListenerTls } from "../../grpc/listener/connection-setup.ts";
 import { SharedListener } from "../../grpc/listener/shared-listener.ts";
 import { SocketAccounts } from "../../grpc/listener/socket-accounts.ts";
 import { nodeClock } from "../../host/node-clock.ts";
-import { openFilesMax } from "../../host/open-files-max.ts";
+import { openFilesMax } from "../../host/process-limits.ts";
 import { ClientMemory } from "../../memory/client-memory.ts";
 import { MAX_PEER_HANDSHAKE_BYTES, UNLIMITED } from "../../memory/client-limits.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";

@@ -9,6 +9,7 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { goldenFile } from "../../support/harness/golden.ts";
 import { snapshotMember } from "../../support/backup/snapshot-member.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { nodeOptions } from "../../support/processes/node-options.ts";
 
 const KEY = "ns/x/uid/b/snapshot.db";
 const COUNTER = pathToFileURL(join(repositoryRoot, "test/support/backup/count-cipher-bytes.mjs")).href;
@@ -18,7 +19,7 @@ test("the built operator encrypts and verifies a backup with the native cipher, 
   writeFileSync(join(workFolder, "key.txt"), identity);
   const { endpoint } = await snapshotMember();
   const countFile = join(tempFolder(), "cipher-bytes.json");
-  const env = { ...process.env, NODE_OPTIONS: `--import=${COUNTER}`, CIPHER_BYTES_FILE: countFile };
+  const env = { ...process.env, ...nodeOptions(`--import=${COUNTER}`), CIPHER_BYTES_FILE: countFile };
   const args = [
     "backup-upload",
     `--store=file://${store}`,

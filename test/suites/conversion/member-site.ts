@@ -6,6 +6,7 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { storedState, type StoredState } from "../../support/clients/stored-state.ts";
 import { ClusterMember, freeAddresses, type MemberAddresses } from "../../support/members/cluster.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { withNodeOptions } from "../../support/processes/node-options.ts";
 
 /** The name and the URLs of a member, which stay the same for every server and every copy of its files. */
 export interface MemberSite extends MemberAddresses {
@@ -50,7 +51,7 @@ export function convertBack(
 /** Returns a command prefix that preloads `fault-at-step.mjs` with these settings. */
 export function withFault(settings: Readonly<Record<string, string>>): readonly string[] {
   const query = String(new URLSearchParams(settings));
-  return ["env", `NODE_OPTIONS=--import=${new URL("fault-at-step.mjs", import.meta.url).href}?${query}`];
+  return withNodeOptions(`--import=${new URL("fault-at-step.mjs", import.meta.url).href}?${query}`);
 }
 
 /** Runs the check on the files in `folder`, and rejects unless it accepts them. */

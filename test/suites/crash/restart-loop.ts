@@ -15,6 +15,7 @@ import { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
 import { checkData } from "../../support/clients/check-data.ts";
+import { nodeOptions } from "../../support/processes/node-options.ts";
 
 const values = suiteCommand(
   "restart-loop",
@@ -65,7 +66,8 @@ async function restartLoop(kills: number, perSecond: number, seed: number): Prom
     },
   });
   // SIGUSR2 makes a hung member write a diagnostic report.
-  if (binary.isKvorum) process.env["NODE_OPTIONS"] = `--report-on-signal --report-directory=${cluster.folder}`;
+  if (binary.isKvorum)
+    Object.assign(process.env, nodeOptions(`--report-on-signal --report-directory=${cluster.folder}`));
   let hasPassed = false;
   try {
     await cluster.start();

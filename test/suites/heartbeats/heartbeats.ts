@@ -12,6 +12,7 @@ import { floods } from "../cost/floods.ts";
 import { largeWorkloads, logins } from "./large-workloads.ts";
 import { HeartbeatListener } from "./heartbeat-listener.ts";
 import { unreadFloods } from "./unread-floods.ts";
+import { withNodeOptions } from "../../support/processes/node-options.ts";
 
 const values = suiteCommand(
   "heartbeats",
@@ -33,7 +34,7 @@ const HEARTBEAT_MS = 10;
 const SETTLE_MS = 1000;
 /** The valid outcomes of a workload. A workload that timed out, or was rejected for another reason, proves nothing. */
 const VALID_OUTCOMES = /^(?:answered|done|hung up|status [24]00|[\d.]+ MiB|etcdserver: request is too large)$/;
-const COLLECT_ON_SIGNAL = `NODE_OPTIONS=--import=${join(import.meta.dirname, "collect-on-signal.mjs")}`;
+const COLLECT_ON_SIGNAL = `--import=${join(import.meta.dirname, "collect-on-signal.mjs")}`;
 
 const { keys } = values;
 const verdicts = new Verdicts();
@@ -43,7 +44,7 @@ await verdicts.conclude(async () => {
     binary,
     size: 3,
     flags: [`--heartbeat-interval=${String(HEARTBEAT_MS)}`, "--bcrypt-cost=8", "--quota-backend-bytes=8589934592"],
-    wrapper: () => ["env", COLLECT_ON_SIGNAL],
+    wrapper: () => withNodeOptions(COLLECT_ON_SIGNAL),
   });
   try {
     await cluster.start();

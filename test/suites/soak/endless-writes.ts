@@ -9,6 +9,7 @@ import { checkLevelsOff, probeOption, sampleProcess, type ProcessSample } from "
 import { restartCpuSeconds } from "./restart-cost.ts";
 import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 import { BYTES_PER_STEP, PUTS_PER_STEP, WriteChurn, type KeyChoice } from "./write-churn.ts";
+import { withNodeOptions } from "../../support/processes/node-options.ts";
 
 /** A round writes more than a WAL segment and the value files' garbage hold, so it sees a whole cycle of each. */
 const STEPS_PER_ROUND = 12;
@@ -52,9 +53,8 @@ export function endlessWrites(name: string, keys: KeyChoice): SoakPart {
         // Each entry has a hundred puts, so a longer log would make the buffers vary by tens of megabytes.
         flags: ["--snapshot-count=20", "--snapshot-catchup-entries=10", "--election-timeout=10000"],
         wrapper: () => [
-          "env",
+          ...withNodeOptions([probeOption(context.folder), ...context.plantOptions].join(" ")),
           `KVORUM_STORE_REOPEN_BYTES=${String(REOPEN_BYTES)}`,
-          `NODE_OPTIONS=${[probeOption(context.folder), ...context.plantOptions].join(" ")}`,
         ],
       });
       try {

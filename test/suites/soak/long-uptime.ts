@@ -12,6 +12,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 import { clientOf, EtcdComparison, LAST_KEY, watchedEvents } from "./etcd-comparison.ts";
 import { preloadOption } from "./process-sample.ts";
 import { PATIENT, repeatRounds, type SoakPart } from "./soak-part.ts";
+import { withNodeOptions } from "../../support/processes/node-options.ts";
 
 /** How long before a boundary the clocks resume after their jump. */
 const LEAD_MS = 8000;
@@ -32,9 +33,8 @@ export const longUptime: SoakPart = {
       size: 3,
       flags: FLAGS,
       wrapper: ({ name }) => [
-        "env",
+        ...withNodeOptions(preloadOption("shifted-uptime.mjs", { leadMs: String(LEAD_MS) })),
         `ETCD_IO_THREADS=${name === "m0" ? "1" : "0"}`,
-        `NODE_OPTIONS=${preloadOption("shifted-uptime.mjs", { leadMs: String(LEAD_MS) })}`,
       ],
     });
     const etcd = await Cluster.create({ binary: serverBinary("etcd"), size: 1, flags: FLAGS });

@@ -11,6 +11,7 @@ import { serverBinary } from "../../support/members/server-binary.ts";
 import { TestCA, type CertificateFiles } from "../../support/tls/certificates.ts";
 import { probeOption } from "./process-sample.ts";
 import { PATIENT, type SoakContext } from "./soak-part.ts";
+import { withNodeOptions } from "../../support/processes/node-options.ts";
 
 const HOSTS = ["127.0.0.1", "localhost"];
 /** Tokens and the Raft log must reach their bounds within the warm-up. A busy machine must not cause elections. */
@@ -75,7 +76,7 @@ export async function createSecuredCluster(context: SoakContext, ioThreads: numb
       `--client-crl-file=${crlFile}`,
       `--audit-log-file=${join(folder, "audit.log")}`,
     ],
-    wrapper: () => ["env", `NODE_OPTIONS=${[probeOption(folder), ...plantOptions].join(" ")}`],
+    wrapper: () => withNodeOptions([probeOption(folder), ...plantOptions].join(" ")),
   });
   return {
     cluster,

@@ -5,6 +5,7 @@ import type { MemberStep } from "../../../server/main/pod/member-run.ts";
 import { ClusterMember } from "../members/cluster.ts";
 import { freePorts } from "../network/free-ports.ts";
 import { waitUntil } from "../time/wait-until.ts";
+import { withNodeOptions } from "../processes/node-options.ts";
 
 /** The settings that all pods of one EtcdCluster share. */
 export interface PodCluster {
@@ -55,7 +56,7 @@ export class Pod {
         "/usr/bin/env",
         `POD_NAME=${name}`,
         `POD_UID=${uid}`,
-        `NODE_OPTIONS=--import=${POD_NAMES}`,
+        ...withNodeOptions(`--import=${POD_NAMES}`),
         ...(killAt === undefined
           ? cluster.command
           : [`KILL_AT=${killAt}`, process.execPath, "--no-warnings", STEPS_MAIN]),

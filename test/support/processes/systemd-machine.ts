@@ -21,6 +21,9 @@ for folder in /usr/local/bin /etc/systemd/system; do mount -t tmpfs -o mode=755 
 mkdir /run/dev
 mount -t tmpfs -o mode=755 tmpfs /run/dev
 for device in null zero random urandom; do touch /run/dev/$device; mount --bind /dev/$device /run/dev/$device; done
+mkdir /run/dev/pts /run/dev/shm
+mount -t devpts -o newinstance devpts /run/dev/pts
+ln -s pts/ptmx /run/dev/ptmx
 mount --move /run/dev /dev
 mount --bind -o ro /proc/sys /proc/sys
 mount -t sysfs -o ro sysfs /sys

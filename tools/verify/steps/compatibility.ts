@@ -113,9 +113,15 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
   ),
   step(
     "systemd",
-    "The manual's conversion under systemd, and as root",
-    ["root", "etcd"],
+    "The manual's units under systemd, and conversion as root",
+    ["root", "etcd", "systemd"],
     testFiles("test/package/systemd", "test/package/conversion-as-root"),
+  ),
+  step(
+    "hosts",
+    "A member works on odd hosts, beside etcd",
+    ["root", "etcd", "strace"],
+    testFiles("test/package/hosts"),
   ),
   step(
     "conversion-pasts",

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { cgroupMemoryLimit } from "../../../server/host/cgroup-memory.ts";
+import { cgroupFreeTasks, cgroupMemoryLimit } from "../../../server/host/cgroup-limits.ts";
 
 const V1_UNLIMITED = "9223372036854771712\n";
 const V1 = "5:cpu,cpuacct:/docker/abc\n4:memory:/docker/abc\n0::/\n";
@@ -25,6 +25,23 @@ test.each([
   ["a service without a limit", V2, { "etcd.slice/etcd.service/memory.max": "max\n" }, Infinity],
   ["a system without cgroups", "", {}, Infinity],
 ])("finds the limit of %s", (_, groups, files, limit) => {
-  const read = (path) => (path.endsWith("self/cgroup") ? groups : (files[path.replace("/sys/fs/cgroup/", "")] ?? ""));
-  expect(cgroupMemoryLimit(read)).toBe(limit);
+  expect(cgroupMemoryLimit(reader(groups, files))).toBe(limit);
 });
+
+test.each([
+  ["a container under v1", "3:pids:/docker/abc\n", { "pids/pids.max": "30\n", "pids/pids.current": "4\n" }, 26],
+  [
+    "a slice that other services fill",
+    V2,
+    { "etcd.slice/pids.max": "100\n", "etcd.slice/pids.current": "90\n", "etcd.slice/etcd.service/pids.max": "50\n" },
+    10,
+  ],
+  ["a service without a limit", V2, { "etcd.slice/pids.max": "max\n", "etcd.slice/pids.current": "4\n" }, Infinity],
+  ["a system without cgroups", "", {}, Infinity],
+])("finds the free tasks of %s", (_, groups, files, free) => {
+  expect(cgroupFreeTasks(reader(groups, files))).toBe(free);
+});
+
+function reader(groups, files) {
+  return (path) => (path.endsWith("self/cgroup") ? groups : (files[path.replace("/sys/fs/cgroup/", "")] ?? ""));
+}
