@@ -18,7 +18,7 @@ updates:
       opentelemetry:
         patterns: ["@opentelemetry/*"]
       object-stores:
-        patterns: ["@aws-sdk/*", "@azure/*"]
+        patterns: ["@aws-sdk/*", "@smithy/*", "@azure/*"]
       linters:
         patterns: ["oxlint*", "eslint-plugin-*", "prettier"]
       minor-and-patch:

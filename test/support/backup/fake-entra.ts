@@ -21,6 +21,7 @@ function accessToken(lifetimeSeconds: number): string {
 /** Starts a mock of Entra ID that issues an access token for the assertion "of-the-pod". */
 export async function startEntra({ certFile, keyFile }: CertificateFiles, lifetimeSeconds = 3600) {
   const forms: Record<string, string>[] = [];
+  let failureStatus: number | undefined;
   const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) }, (request, response) => {
     const tenant = `https://${String(request.headers.host)}/${TENANT}`;
     const reply = (status: number, body: object) =>
@@ -32,6 +33,8 @@ export async function startEntra({ certFile, keyFile }: CertificateFiles, lifeti
     void text(request).then((body) => {
       const form = Object.fromEntries(new URLSearchParams(body));
       forms.push(form);
+      if (failureStatus !== undefined)
+        return reply(failureStatus, { error: "failed", error_description: "AADSTS90033: A failure." });
       if (form["client_assertion"] === "of-the-pod")
         return reply(200, {
           token_type: "Bearer",
@@ -45,5 +48,6 @@ export async function startEntra({ certFile, keyFile }: CertificateFiles, lifeti
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const stop = () => server.close().closeAllConnections();
   atEnd(stop);
-  return { url: `https://127.0.0.1:${String((server.address() as AddressInfo).port)}/`, forms, stop };
+  const failWith = (status: number) => void (failureStatus = status);
+  return { url: `https://127.0.0.1:${String((server.address() as AddressInfo).port)}/`, forms, failWith, stop };
 }

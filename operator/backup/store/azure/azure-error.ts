@@ -44,6 +44,10 @@ const DIAGNOSIS_BY_CODE: Readonly<Record<string, Diagnosis>> = {
   // The SDK uses these codes for a failure that has no code of its own, and for a truncated response.
   REQUEST_SEND_ERROR: RETRY,
   PARSE_ERROR: RETRY,
+  // The SDK's own policy retries these too. It does not export its list.
+  ESOCKETTIMEDOUT: RETRY,
+  ENOENT: RETRY,
+  TIMEOUT: RETRY,
 };
 
 const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {

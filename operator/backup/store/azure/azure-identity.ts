@@ -1,4 +1,4 @@
-import { WorkloadIdentityCredential, type TokenCredential } from "@azure/identity";
+import { WorkloadIdentityCredential, type TokenCredential, type TokenCredentialOptions } from "@azure/identity";
 import { azureAgent, type AzureNetwork } from "./azure-agent.ts";
 import { JobError } from "../../job/job-error.ts";
 import { failedRequest, type Diagnosis } from "../store-diagnosis.ts";
@@ -17,6 +17,23 @@ const UNREACHABLE: Diagnosis = {
 };
 
 /**
+ * Fails a request whose status the SDK would retry. An overloaded Entra ID also sends an AADSTS code, and the SDK's error
+ * lacks the status that tells it from a rejection.
+ */
+const FAIL_IF_TRANSIENT: NonNullable<TokenCredentialOptions["additionalPolicies"]>[number] = {
+  position: "perCall",
+  policy: {
+    name: "failIfTransient",
+    sendRequest: async (request, next) => {
+      const response = await next(request);
+      if (response.status >= 500 || [408, 429].includes(response.status))
+        throw new Error(`status ${String(response.status)}`);
+      return response;
+    },
+  },
+};
+
+/**
  * Creates a credential that exchanges the token of the pod's ServiceAccount for access tokens. It throws a StoreError
  * if the exchange fails.
  */
@@ -31,6 +48,7 @@ export function azureIdentity(network: AzureNetwork): TokenCredential {
   const credential = new WorkloadIdentityCredential({
     agent: azureAgent("https:", network),
     retryOptions: { maxRetries: 0 },
+    additionalPolicies: [FAIL_IF_TRANSIENT],
     // Discovery is unnecessary, because the webhook sets the Entra authority host. The public cloud's discovery service
     // is also unreachable from other clouds.
     disableInstanceDiscovery: true,

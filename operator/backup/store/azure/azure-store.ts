@@ -13,6 +13,7 @@ import {
   type StoredObject,
 } from "../object-store.ts";
 import { alreadyExists, requireExactLength } from "../store-diagnosis.ts";
+import { listPages } from "../store-pages.ts";
 import { withRetries, type RetryDependencies } from "../store-retries.ts";
 import { UploadParts, type Part, type PartLimits } from "../upload-parts.ts";
 
@@ -99,25 +100,22 @@ export class AzureStore implements ObjectStore {
     }
   }
 
-  async *list(prefix: string): AsyncGenerator<ListedObject> {
-    let token: string | undefined;
-    do {
+  list(prefix: string): AsyncIterable<ListedObject> {
+    const operation = `listing ${prefix}`;
+    return listPages({ description: this.description, operation }, async (token) => {
       const settings = token === undefined ? {} : { continuationToken: token };
-      const page = await this.#request(`listing ${prefix}`, () =>
+      const page = await this.#request(operation, () =>
         this.#container.listBlobsFlat({ prefix }).byPage(settings).next(),
       );
-      if (page.done === true) return;
-      for (const { name: key, properties } of page.value.segment.blobItems) {
-        const { contentLength: size = 0, lastModified, accessTier } = properties;
-        yield {
-          key,
-          size,
-          modifiedMs: (lastModified as Date | undefined)?.getTime(),
-          isArchived: accessTier === "Archive",
-        };
-      }
-      token = page.value.continuationToken;
-    } while (token !== undefined && token !== "");
+      if (page.done === true) return { objects: [], token: undefined };
+      const objects = page.value.segment.blobItems.map(({ name, properties }) => ({
+        key: name,
+        size: properties.contentLength ?? 0,
+        modifiedMs: (properties.lastModified as Date | undefined)?.getTime(),
+        isArchived: properties.accessTier === "Archive",
+      }));
+      return { objects, token: page.value.continuationToken };
+    });
   }
 
   async delete(key: string): Promise<void> {

@@ -1,3 +1,5 @@
+import { isThrottlingError, isTransientError } from "@smithy/core/retry";
+import type { StoreFault } from "../object-store.ts";
 import {
   ALREADY_EXISTS,
   failedRequest,
@@ -20,13 +22,21 @@ const CREDENTIALS_AGENT: Diagnosis = {
   fault: "Unavailable",
   advice: "check that the Pod Identity agent runs on the node, and that the store's ServiceAccount has a role",
 };
+/** STS also refuses a valid token while it cannot fetch the issuer's keys, so Amazon's SDK for Go retries. */
+const IDENTITY_PROVIDER: Diagnosis = {
+  fault: "Unavailable",
+  advice: "if this persists, check that STS trusts and can reach the identity provider of this Kubernetes cluster",
+};
 const REGION: Diagnosis = { fault: "Invalid", advice: "correct the store's region and endpoint" };
 const BUCKET: Diagnosis = { fault: "Invalid", advice: "create the bucket, or correct its name in the store" };
 const FULL: Diagnosis = { fault: "NoSpace", advice: "free up space in the store" };
 
+/** The faults that the SDK's rules for retries overrule. For example, it corrects a skewed clock for the next request. */
+const OVERRULED_FAULTS: readonly (StoreFault | undefined)[] = [undefined, "AccessDenied", "Invalid", "Unexpected"];
+
 /**
  * The classification and remedy for each S3 error code, which compatible servers share, and for the error names of Node
- * and the SDK.
+ * and the SDK. It omits the codes that the SDK itself retries.
  */
 const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   ...networkDiagnoses("s3"),
@@ -47,7 +57,8 @@ const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   InvalidToken: CREDENTIALS,
   InvalidSecurity: CREDENTIALS,
   TokenRefreshRequired: CREDENTIALS,
-  InvalidIdentityToken: CREDENTIALS,
+  InvalidIdentityTokenException: IDENTITY_PROVIDER,
+  IDPCommunicationErrorException: IDENTITY_PROVIDER,
   ExpiredTokenException: CREDENTIALS,
   CredentialsProviderError: {
     fault: "AccessDenied",
@@ -66,11 +77,8 @@ const DIAGNOSIS_BY_NAME: Readonly<Record<string, Diagnosis>> = {
   InsufficientStorage: FULL,
   XMinioStorageFull: FULL,
   EntityTooLarge: FULL,
-  SlowDown: RETRY,
   ServiceUnavailable: RETRY,
   InternalError: RETRY,
-  RequestTimeout: RETRY,
-  TimeoutError: RETRY,
   OperationAborted: RETRY,
   // Another request for the key was in flight, such as our own earlier attempt. The object need not exist.
   ConditionalRequestConflict: RETRY,
@@ -95,7 +103,6 @@ const DIAGNOSIS_BY_STATUS: Readonly<Record<number, Diagnosis>> = {
   404: { fault: "Invalid", advice: "check the store's endpoint, bucket and credentials" },
   408: RETRY,
   412: ALREADY_EXISTS,
-  429: RETRY,
   507: FULL,
 };
 
@@ -107,9 +114,12 @@ export function s3StoreError(error: unknown, request: StoreRequest): unknown {
   if (!(error instanceof Error)) return error;
   const { names, status } = errorIdentifiers(error);
   const knownName = names.find((name) => Object.hasOwn(DIAGNOSIS_BY_NAME, name));
-  const diagnosis = knownName === undefined ? diagnoseStatus(status, names) : diagnoseName(knownName);
+  const ownDiagnosis = knownName === undefined ? diagnoseStatus(status, names) : diagnoseName(knownName);
+  const isOverruled =
+    (isThrottlingError(error) || isTransientError(error)) && OVERRULED_FAULTS.includes(ownDiagnosis?.fault);
+  const diagnosis = isOverruled ? retried(knownName === undefined ? undefined : ownDiagnosis) : ownDiagnosis;
   if (!diagnosis) return error;
-  const reason = knownName ?? (status === undefined ? error.name : `status ${String(status)}`);
+  const reason = knownName ?? serverCode(error) ?? (status === undefined ? error.name : `status ${String(status)}`);
   const messageSuffix =
     error.message === "" || error.message === reason || error.message === "UnknownError" ? "" : `: ${error.message}`;
   // Google Cloud Storage returns generic messages, and names the cause in the `Details` element.
@@ -131,20 +141,28 @@ function diagnoseName(name: string): Diagnosis | undefined {
   return name === "CredentialsProviderError" && hasAgent ? CREDENTIALS_AGENT : DIAGNOSIS_BY_NAME[name];
 }
 
+/** Returns the diagnosis for a retry. It keeps the remedy for a known error code. */
+function retried(known: Diagnosis | undefined): Diagnosis {
+  return known ? { fault: "Unavailable", advice: `if this persists, ${known.advice}` } : RETRY;
+}
+
 function diagnoseStatus(status: number | undefined, names: readonly string[]): Diagnosis | undefined {
   if (status === undefined) return names.includes("AggregateError") ? RETRY : undefined;
   if (status >= 500) return DIAGNOSIS_BY_STATUS[status] ?? RETRY;
   return DIAGNOSIS_BY_STATUS[status] ?? { fault: "Unexpected", advice: "check the S3 server's log" };
 }
 
+function serverCode(error: Error): string | undefined {
+  return "Code" in error && typeof error.Code === "string" ? error.Code : undefined;
+}
+
 /** Returns an error's codes and names, the most specific first, and the HTTP status if there was a response. */
 function errorIdentifiers(error: Error): { readonly names: readonly string[]; readonly status: number | undefined } {
-  const { code, Code, $metadata } = error as {
+  const { code, $metadata } = error as {
     readonly code?: unknown;
-    readonly Code?: unknown;
     readonly $metadata?: { readonly httpStatusCode?: number };
   };
   const causeNames = error.cause instanceof Error ? errorIdentifiers(error.cause).names : [];
-  const names = [Code, code, error.name, ...causeNames].filter((name) => typeof name === "string");
+  const names = [serverCode(error), code, error.name, ...causeNames].filter((name) => typeof name === "string");
   return { names, status: $metadata?.httpStatusCode };
 }

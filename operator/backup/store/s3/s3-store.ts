@@ -7,6 +7,7 @@ import { S3Upload } from "./s3-upload.ts";
 import type { tokenCredentials } from "./token-credentials.ts";
 import { storeAgents, type StoreNetwork } from "../store-agents.ts";
 import { alreadyExists, requireExactLength } from "../store-diagnosis.ts";
+import { listPages } from "../store-pages.ts";
 import { withRetries, type RetryDependencies } from "../store-retries.ts";
 import type { PartLimits } from "../upload-parts.ts";
 
@@ -138,23 +139,17 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async *list(prefix: string): AsyncGenerator<ListedObject> {
-    for (let token: string | undefined, isFirst = true; isFirst || token !== undefined; isFirst = false) {
-      const page = await this.#request(`listing ${prefix}`, () =>
-        this.#client.send(
-          new ListObjectsV2Command({
-            Bucket: this.#options.bucket,
-            Prefix: prefix,
-            ...(token !== undefined && { ContinuationToken: token }),
-          }),
-        ),
-      );
-      for (const { Key: key, Size: size = 0, LastModified, StorageClass } of page.Contents ?? []) {
+  list(prefix: string): AsyncIterable<ListedObject> {
+    const operation = `listing ${prefix}`;
+    return listPages({ description: this.description, operation }, async (token) => {
+      const query = { Bucket: this.#options.bucket, Prefix: prefix, ContinuationToken: token };
+      const page = await this.#request(operation, () => this.#client.send(new ListObjectsV2Command(query)));
+      const objects = (page.Contents ?? []).flatMap(({ Key: key, Size: size = 0, LastModified, StorageClass }) => {
         const isArchived = StorageClass === "GLACIER" || StorageClass === "DEEP_ARCHIVE";
-        if (key !== undefined) yield { key, size, modifiedMs: LastModified?.getTime(), isArchived };
-      }
-      token = page.NextContinuationToken;
-    }
+        return key === undefined ? [] : { key, size, modifiedMs: LastModified?.getTime(), isArchived };
+      });
+      return { objects, token: page.NextContinuationToken, isTruncated: page.IsTruncated };
+    });
   }
 
   async delete(key: string): Promise<void> {
