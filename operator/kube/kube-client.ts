@@ -92,7 +92,7 @@ export class KubeClient {
     try {
       return await this.#listPages(kind, selection, PAGE_SIZE, limits);
     } catch (error) {
-      // The continue token has expired. List everything in one request, as client-go does.
+      // The continue token has expired or leads nowhere. List everything in one request, as client-go does.
       if (isFault(error, "Gone")) return this.#listPages(kind, selection, undefined, limits);
       throw error;
     }
@@ -235,6 +235,7 @@ export class KubeClient {
     limits: CallLimits,
   ): Promise<ObjectList<T>> {
     const items: T[] = [];
+    const usedTokens = new Set<string>();
     let continueToken: string | undefined;
     for (;;) {
       const query = { limit: pageSize, continue: continueToken, ...selectorQuery(selection) };
@@ -244,6 +245,9 @@ export class KubeClient {
       continueToken = page.metadata.continue;
       if (continueToken === undefined || continueToken === "")
         return { items, resourceVersion: page.metadata.resourceVersion };
+      if (usedTokens.has(continueToken))
+        throw new KubeError({ kind: "Gone" }, `the API server repeated a page's token in a list of ${kind.plural}`);
+      usedTokens.add(continueToken);
     }
   }
 }

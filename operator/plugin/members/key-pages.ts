@@ -1,5 +1,6 @@
 import type { Client } from "../../../server/client/client.ts";
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
+import { PluginError } from "../plugin-error.ts";
 
 /**
  * The target size of a page. The number of keys per page starts small and at most doubles each time, because later
@@ -39,7 +40,9 @@ export async function* readPages(
     );
     yield kvs;
     const last = kvs.at(-1);
-    if (!more || !last) return;
+    if (!more) return;
+    if (!last || Buffer.compare(last.key, key) < 0)
+      throw new PluginError("the member announced more keys, but returned no later key: check any proxy before it");
     key = Buffer.concat([last.key, Uint8Array.of(0)]);
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
     limit = Math.min(2 * limit, MAX_PAGE_KEYS, Math.ceil((limit * PAGE_BYTES) / bytes));

@@ -5,6 +5,7 @@ import type { KubeClient, WatchEvent } from "../../../../operator/kube/kube-clie
 import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
 import type { KubeObject } from "../../../../operator/kube/kube-object.ts";
 import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
+import { scriptedServer } from "../../../support/network/scripted-server.ts";
 
 let harness: KubeHarness;
 let client: KubeClient;
@@ -105,6 +106,18 @@ describe("lists", () => {
     expect(harness.kube.callsOf("list").map(({ query }) => query.get("limit"))).toEqual(["500", "500", "500"]);
     // The requests omit the resource version, so that the server does not respond from its cache, which may be stale.
     expect(harness.kube.callsOf("list").every(({ query }) => query.get("resourceVersion") === null)).toBe(true);
+  });
+
+  test.each([
+    ["an empty token ends a list", ["a", ""], 2],
+    ["a missing token ends a list", ["a", undefined], 2],
+    ["a repeated token makes a list start again without paging", ["a", "a", undefined], 1],
+  ])("%s", async (_, tokens, count) => {
+    const page = (token) => JSON.stringify({ metadata: { resourceVersion: "1", continue: token }, items: [pod("p")] });
+    const server = await scriptedServer(tokens.map((token) => ({ body: page(token) })));
+    const { items } = await harness.client({ connection: { ...harness.connection, server: server.url } }).list(podKind);
+    expect(items).toHaveLength(count);
+    expect(server.requests).toHaveLength(tokens.length);
   });
 
   test("a list is fetched again without paging if the continue token expires", async () => {
