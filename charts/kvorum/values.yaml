@@ -1,3 +1,5 @@
+# The chart accepts and ignores the value `enabled`, so that a parent chart can use it as a dependency's condition.
+
 # Namespaces that the operator watches. They must exist. The operator gets a Role in each, with access to all Secrets
 # there. An empty list, [], watches all namespaces, like watchAllNamespaces.
 watchNamespaces: [default]

@@ -16,6 +16,24 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- replace "+" "_" . | trunc 63 | trimAll "-_." | quote -}}
 {{- end -}}
 
+{{/* A value as text. Helm reads digits as a number, and prints a large one from a values file with an exponent. */}}
+{{- define "kvorum.text" -}}
+{{- if kindIs "string" . -}}
+{{- . -}}
+{{- else if not (kindIs "invalid" .) -}}
+{{- toJson . -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Labels, annotations or a selector as YAML. Kubernetes accepts only strings as their values. */}}
+{{- define "kvorum.textMap" -}}
+{{- $texts := dict -}}
+{{- range $key, $value := . -}}
+{{- $_ := set $texts $key (include "kvorum.text" $value) -}}
+{{- end -}}
+{{- toYaml $texts -}}
+{{- end -}}
+
 {{/* Not empty if the operator watches all namespaces. A literal empty list means all; null or a missing key never does. */}}
 {{- define "kvorum.watchesAll" -}}
 {{- if or .Values.watchAllNamespaces (and (kindIs "slice" .Values.watchNamespaces) (empty .Values.watchNamespaces)) -}}
@@ -50,10 +68,10 @@ annotations, which take precedence over the common ones.
 {{- define "kvorum.metadata" -}}
 {{- $common := include "kvorum.commonLabels" .root | fromJson -}}
 labels:
-  {{- mergeOverwrite $common (include "kvorum.labels" .root | fromYaml) (.labels | default dict) | toYaml | nindent 2 }}
+  {{- mergeOverwrite $common (include "kvorum.labels" .root | fromYaml) (.labels | default dict) | include "kvorum.textMap" | nindent 2 }}
 {{- with mergeOverwrite (dict) (.root.Values.commonAnnotations | default dict) (.annotations | default dict) }}
 annotations:
-  {{- toYaml . | nindent 2 }}
+  {{- include "kvorum.textMap" . | nindent 2 }}
 {{- end }}
 {{- end -}}
 
@@ -65,7 +83,7 @@ annotations:
 {{- if .Values.image.digest -}}
 {{- printf "%s@%s" .Values.image.repository .Values.image.digest -}}
 {{- else -}}
-{{- printf "%s:%s" .Values.image.repository (default .Chart.AppVersion .Values.image.tag) -}}
+{{- printf "%s:%s" .Values.image.repository (include "kvorum.text" .Values.image.tag | default .Chart.AppVersion) -}}
 {{- end -}}
 {{- end -}}
 

@@ -104,7 +104,7 @@ spec:
           emptyDir: {}
       {{- with .Values.nodeSelector }}
       nodeSelector:
-        {{- toYaml . | nindent 8 }}
+        {{- include "kvorum.textMap" . | nindent 8 }}
       {{- end }}
       {{- /* Leave a failed node after 15 s instead of five minutes. That is safe only with leader election, because the old pod may still run. */}}
       {{- $tolerations := .Values.tolerations | default list }}

@@ -6,6 +6,7 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { BareApiServer, type KubectlResult } from "../../support/kubernetes/bare-api-server.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { asSubchart } from "./as-subchart.ts";
 import { withVersion } from "./with-version.ts";
 import { CHART, helm, KUBE_VERSION, NAMESPACE, template } from "./helm.ts";
 
@@ -47,6 +48,13 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
     "namespaces to watch",
     [`watchNamespaces={${WATCHED_NAMESPACES.join(",")}}`],
     /namespace: "team-b"[^]*--watch-namespaces=team-a,team-b/,
+  ],
+  ["a numeric tag", ["image.tag=20270104"], /image: localhost\/kvorum:20270104\n/],
+  ["a numeric tag in a values file", ["--set-json=image.tag=20270104"], /image: localhost\/kvorum:20270104\n/],
+  [
+    "numbers and booleans as labels and annotations",
+    ["podLabels.build=7,podAnnotations.scrape=true,nodeSelector.etcd=true", "--set-json=podAnnotations.day=20270104"],
+    /build: "7"[^]*day: "20270104"\n\s+scrape: "true"[^]*etcd: "true"/,
   ],
   ["OpenShift", ["openShift=true"], /^(?![^]*runAsUser: )[^]*--assigned-user-ids=true\n/],
   ["another cluster domain", ["clusterDomain=corp.example"], /- --cluster-domain=corp.example\n/],
@@ -134,6 +142,7 @@ const INVALID_VALUES: readonly (readonly [values: string, expectedName: string])
   ["podMonitor.enable=true", "enable"],
   ["prometheusRule.enabled=true,prometheusRule.disabled={KvorumNoLeder}", "KvorumNoLeder"],
   ["prometheusRule.enabled=true,prometheusRule.maxBackupAgeHours=0", "maxBackupAgeHours"],
+  ["--set-json=image.tag=1.10", "tag"],
   ["image.digest=latest", "digest"],
   ["podSecurityContext.runAsUser=0", "runAsUser"],
   ["commonLabels.app\\.kubernetes\\.io/name=other", "app.kubernetes.io/name"],
@@ -237,6 +246,9 @@ function checkCommonMetadata(server: BareApiServer): void {
 }
 
 function checkChangedCharts(server: BareApiServer): void {
+  checkAccepted(server, "a conditional subchart", asSubchart(true), /kind: Deployment\n/);
+  const disabled = asSubchart(false);
+  verdicts.check(disabled.isDone && !disabled.text.includes("kind:"), "a disabled subchart renders nothing");
   checkAccepted(server, "a version from Flux", withVersion("0.1.0+abc123"), /helm.sh\/chart: kvorum-0.1.0_abc123\n/);
   checkAccepted(
     server,
