@@ -4,7 +4,7 @@ ARG BASE=
 # The source of the image's Node.js. Set it if BASE is not available for the target architecture.
 ARG RUNTIME_BASE=
 # The source of etcdctl. To use a binary of your own: --build-context etcdctl=FOLDER, where FOLDER holds the file etcdctl.
-ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16
+ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.18
 
 # The default base image stands in FROM lines, because Dependabot does not read ARG lines.
 # A tagged release requires its digest. `npm run verify -- pin-base` adds it.

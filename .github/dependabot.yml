@@ -35,7 +35,7 @@ updates:
       - dependency-name: node-linux-*
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
-      # A minor version sends a newer API version, which the Azurite in tools/programs/azurite.ts must support first.
+      # A minor version sends a newer API version, which the Azurite in tools/pins.ts must support first.
       - dependency-name: "@azure/storage-blob"
         update-types: ["version-update:semver-major", "version-update:semver-minor"]
 
@@ -48,6 +48,57 @@ updates:
     groups:
       site:
         patterns: ["*"]
+
+  # The client libraries that the tests run against Kvorum, and the program that reads its WAL.
+  - package-ecosystem: gomod
+    directories: [/test/conformance/clients/go, /test/conformance/wal-go]
+    schedule:
+      interval: monthly
+    cooldown:
+      default-days: 7
+    groups:
+      test-programs:
+        patterns: ["*"]
+
+  - package-ecosystem: maven
+    directories: [/test/conformance/clients/jetcd]
+    schedule:
+      interval: monthly
+    cooldown:
+      default-days: 7
+    groups:
+      test-programs:
+        patterns: ["*"]
+
+  - package-ecosystem: cargo
+    directories: [/test/conformance/clients/rust]
+    schedule:
+      interval: monthly
+    cooldown:
+      default-days: 7
+    groups:
+      test-programs:
+        patterns: ["*"]
+
+  - package-ecosystem: npm
+    directories: [/test/conformance/clients/npm-etcd3]
+    schedule:
+      interval: monthly
+    cooldown:
+      default-days: 7
+    groups:
+      test-programs:
+        patterns: ["*"]
+
+  - package-ecosystem: pip
+    directories: [/test/conformance/clients/python]
+    schedule:
+      interval: monthly
+    cooldown:
+      default-days: 7
+    # The other lines are the upper limits that this library needs.
+    allow:
+      - dependency-name: etcd3
 
   - package-ecosystem: github-actions
     directory: /

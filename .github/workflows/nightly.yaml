@@ -45,10 +45,11 @@ jobs:
         run: |
           jobs=$(node tools/verify/nightly-jobs.ts "$LIST")
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
-      # A new release of Node is no fault of the tested commit, so this step never fails the run.
-      - name: Warn if the pinned Node is outdated
+      # A new release is no fault of the tested commit, so this step never fails the run.
+      - name: Warn of pinned versions that are outdated
         continue-on-error: true
-        run: node tools/verify/warn-of-newer-node.ts
+        timeout-minutes: 7
+        run: node tools/verify/warn-of-newer-pins.ts
 
   verify:
     name: ${{ matrix.name }}

@@ -3,7 +3,7 @@
 # Replaces the default base image, which stands in a FROM line because Dependabot does not read ARG lines.
 ARG BASE=
 # The source of etcdctl. To use a binary of your own: --build-context etcdctl=FOLDER, where FOLDER holds the file etcdctl.
-ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.16
+ARG ETCD_IMAGE=quay.io/coreos/etcd:v3.6.18
 
 FROM docker.io/library/node:26.15.1-bookworm-slim AS default-node
 

@@ -9,18 +9,19 @@ import {
   programPath,
   type GoModule,
 } from "../programs/go-binaries.ts";
+import { PINS } from "../pins.ts";
 
 /** One release of each supported minor version, oldest first. conda-forge has those up to 1.34. */
 const RELEASES: Readonly<Record<string, string>> = {
-  "1.29": "v1.29.4",
-  "1.30": "v1.30.3",
-  "1.31": "v1.31.4",
-  "1.32": "v1.32.3",
-  "1.33": "v1.33.4",
-  "1.34": "v1.34.3",
-  "1.35": "v1.35.12",
-  "1.36": "v1.36.8",
-  "1.37": "v1.37.3",
+  "1.29": `v${PINS.kubernetes129.version}`,
+  "1.30": `v${PINS.kubernetes130.version}`,
+  "1.31": `v${PINS.kubernetes131.version}`,
+  "1.32": `v${PINS.kubernetes132.version}`,
+  "1.33": `v${PINS.kubernetes133.version}`,
+  "1.34": `v${PINS.kubernetes134.version}`,
+  "1.35": `v${PINS.kubernetes135.version}`,
+  "1.36": `v${PINS.kubernetes136.version}`,
+  "1.37": `v${PINS.kubernetes137.version}`,
 };
 /** The minor versions of Kubernetes that the chart supports, oldest first. */
 export const KUBERNETES_MINORS: readonly string[] = Object.keys(RELEASES);
@@ -28,9 +29,9 @@ export const NEWEST_KUBERNETES_MINOR = "1.37";
 const NEWEST_ON_CONDA = "1.34";
 /** The Kubernetes version in use. The tests default to the newest, and the demo calls `preferPrebuiltKubernetes`. */
 export let KUBERNETES_MINOR = process.env["KVORUM_KUBERNETES"] ?? NEWEST_KUBERNETES_MINOR;
-const COREDNS = "v1.12.4";
-const HELM = "v3.19.0";
-const VERSITYGW = "v1.8.0";
+const COREDNS = `v${PINS.coredns.version}`;
+const HELM = `v${PINS.helm.version}`;
+const VERSITYGW = `v${PINS.versitygw.version}`;
 
 const PROGRAMS = ["kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet", "kube-proxy", "kubectl"];
 const VERSION = "k8s.io/component-base/version";
@@ -69,8 +70,7 @@ const ADD_ONS: readonly GoModule[] = [
     name: "coredns",
     require: [`github.com/coredns/coredns@${COREDNS}`],
     releaseLayout: corednsRelease(COREDNS),
-    // An older version, which has every feature that a throwaway cluster needs.
-    conda: ["coredns=1.8.4"],
+    conda: [`coredns=${PINS.corednsOnConda.version}`],
     builds: [{ name: "coredns", path: "github.com/coredns/coredns" }],
   },
   {

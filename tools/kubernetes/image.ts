@@ -11,7 +11,7 @@ import {
 import { join } from "node:path";
 import type { Architecture } from "../release/architecture.ts";
 import { buildKubeadmImage, type Mode } from "../release/kubeadm-image.ts";
-import { etcdctlBinary } from "../programs/etcd-binaries.ts";
+import { shippedEtcdctl } from "../programs/etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { checkoutBaseImage } from "./base-image.ts";
 import { buildah, clearLayersOverLimit } from "./buildah.ts";
@@ -82,7 +82,7 @@ export async function buildDockerfile(
 ): Promise<void> {
   const etcdctl = join(workFolder, "etcdctl");
   mkdirSync(etcdctl, { recursive: true });
-  copyFileSync(etcdctlBinary(architecture), join(etcdctl, "etcdctl"));
+  copyFileSync(shippedEtcdctl(architecture), join(etcdctl, "etcdctl"));
   const npm = await npmSettings();
   const cache = npm.cache ?? "";
   await buildah(

@@ -2,9 +2,9 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
+import { PINS } from "../pins.ts";
 
-/** This version must support the API version that `@azure/storage-blob` sends. */
-const AZURITE_VERSION = "3.37.0";
+const AZURITE_VERSION = PINS.azurite.version;
 
 /**
  * Returns the path of the script that runs Azurite's Blob service. Azurite depends on hundreds of packages, so it is

@@ -1,8 +1,9 @@
 import { cosignRelease } from "../downloads/released-file.ts";
 import { goBinary, type GoModule } from "./go-binaries.ts";
+import { PINS } from "../pins.ts";
 
 /** The version of cosign that the tests use. The release workflow must install the same one. */
-export const COSIGN_VERSION = "3.1.3";
+export const COSIGN_VERSION: string = PINS.cosign.version;
 
 const COSIGN: GoModule = {
   name: "cosign",

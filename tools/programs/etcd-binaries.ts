@@ -3,19 +3,17 @@ import { hostArchitecture, type Architecture } from "../release/architecture.ts"
 import { etcdRelease } from "../downloads/released-file.ts";
 import { debianFiles } from "./debian-files.ts";
 import { goBinaries, goBinary, goModuleSource, type GoModule } from "./go-binaries.ts";
+import { PINS } from "../pins.ts";
 
 const SETTING = process.env["KVORUM_ETCD"] ?? "";
 
-/** The etcd release whose etcdctl the Dockerfiles name. */
-export const PINNED_ETCD = "v3.6.16";
 /** The etcd release that Kvorum is compared with. */
-export const ETCD: string = selectEtcdRelease(PINNED_ETCD, SETTING);
+export const ETCD: string = selectEtcdRelease(`v${PINS.etcd36.version}`, SETTING);
 /** The release whose load generator the benchmarks use. */
-const BENCHMARK = "v3.6.8";
+const BENCHMARK = `v${PINS.etcdRootModule.version}`;
 /** The etcd release that `--compatibility=3.7` is compared with. */
-export const NEWER_ETCD: string = selectEtcdRelease("v3.7.4", SETTING);
-/** The last release that serves etcd's v2 API. */
-const ETCD_WITH_V2 = "v3.5.35";
+export const NEWER_ETCD: string = selectEtcdRelease(`v${PINS.etcd37.version}`, SETTING);
+const ETCD_WITH_V2 = `v${PINS.etcd35.version}`;
 
 const MODULES: readonly GoModule[] = [
   {
@@ -57,16 +55,23 @@ export function releasedEtcdBinaries(): string {
   return goBinaries(MODULES.filter(({ releaseLayout }) => releaseLayout !== undefined));
 }
 
-/** Returns the path of etcdctl for an architecture, without fetching the other programs. */
-export function etcdctlBinary(architecture: Architecture | undefined = hostArchitecture): string {
-  if (architecture === undefined || architecture === hostArchitecture) return goBinary(MODULES, "etcdctl");
-  const crossModules = MODULES.map((module) => ({
-    ...module,
-    name: `${module.name}-${architecture}`,
+/** Returns the path of the etcdctl that Kvorum is compared with, without fetching the other programs. */
+export function etcdctlBinary(): string {
+  return goBinary(MODULES, "etcdctl");
+}
+
+/** Returns the path of the etcdctl that the image contains and the kubectl plugin runs. */
+export function shippedEtcdctl(architecture: Architecture | undefined = hostArchitecture): string {
+  const release = `v${PINS.etcdctl.version}`;
+  const module: GoModule = {
+    name: `etcdctl-${architecture ?? process.arch}`,
     hasOwnFolder: true,
-    architecture,
-  }));
-  return goBinary(crossModules, "etcdctl");
+    ...(architecture !== undefined && architecture !== hostArchitecture && { architecture }),
+    require: [`go.etcd.io/etcd/etcdctl/v3@${release}`],
+    releaseLayout: etcdRelease(release),
+    builds: [{ name: "etcdctl", path: "go.etcd.io/etcd/etcdctl/v3" }],
+  };
+  return goBinary([module], "etcdctl");
 }
 
 /** Returns the path of etcd 3.5, which can act as a v2 discovery service with --enable-v2. */
@@ -101,8 +106,7 @@ export function etcdutl37(): string {
   return goBinary([ETCDUTL_3_7], "etcdutl-3.7");
 }
 
-/** A release from before 3.5.26, which began to delete the members that a restore has left in the database. */
-const EARLY_3_5 = "v3.5.21";
+const EARLY_3_5 = `v${PINS.earlyEtcd35.version}`;
 
 /** Returns the path of a program of etcd 3.5.21. */
 export function earlyEtcd35(name: "etcd" | "etcdutl"): string {
@@ -127,7 +131,7 @@ export function etcd34(name: "etcd" | "etcdctl"): string {
 /** Returns the path of bbolt's own tool. */
 export function bboltBinary(): string {
   const builds = [{ name: "bbolt", path: "go.etcd.io/bbolt/cmd/bbolt" }];
-  return goBinary([{ name: "bbolt", require: ["go.etcd.io/bbolt@v1.4.3"], builds }], "bbolt");
+  return goBinary([{ name: "bbolt", require: [`go.etcd.io/bbolt@v${PINS.bbolt.version}`], builds }], "bbolt");
 }
 
 /** Returns the source folder of etcd's root module, which contains the sample configuration file. */

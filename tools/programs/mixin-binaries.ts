@@ -1,16 +1,17 @@
 import { goBinaries, type GoModule } from "./go-binaries.ts";
+import { PINS } from "../pins.ts";
 
 const PROMETHEUS = "github.com/prometheus/prometheus";
 
 const MODULES: readonly GoModule[] = [
   {
     name: "jsonnet",
-    require: ["github.com/google/go-jsonnet@v0.21.0"],
+    require: [`github.com/google/go-jsonnet@v${PINS.jsonnet.version}`],
     builds: [{ name: "jsonnet", path: "github.com/google/go-jsonnet/cmd/jsonnet" }],
   },
   {
     name: "prometheus",
-    require: [`${PROMETHEUS}@v0.312.0`],
+    require: [`${PROMETHEUS}@v${PINS.prometheusModule.version}`],
     // Omit cloud service discovery. It is most of Prometheus's code, and the tests use only static targets.
     tags: "remove_all_sd",
     builds: [

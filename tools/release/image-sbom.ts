@@ -1,4 +1,4 @@
-import { ETCD } from "../programs/etcd-binaries.ts";
+import { PINS } from "../pins.ts";
 import { sbom, type Spdx } from "./sbom.ts";
 import type { Runtime } from "./release-image.ts";
 
@@ -11,7 +11,7 @@ export function imageSbom({ architecture, node, glibc, bundled }: Runtime): stri
   const added = [
     { name: "node", versionInfo: node, licenseDeclared: "MIT", product: "nodejs:node.js" },
     { name: "glibc", versionInfo: glibc, licenseDeclared: "LGPL-2.1-or-later", product: "gnu:glibc" },
-    { name: "etcdctl", versionInfo: ETCD.slice(1), licenseDeclared: "Apache-2.0", product: "etcd:etcd" },
+    { name: "etcdctl", versionInfo: PINS.etcdctl.version, licenseDeclared: "Apache-2.0", product: "etcd:etcd" },
   ].map(({ name, versionInfo, licenseDeclared, product }) => ({
     name,
     SPDXID: `SPDXRef-Runtime-${name}`,

@@ -5,9 +5,10 @@ import { Verdicts } from "../../test/support/harness/verdicts.ts";
 import { withCondaPrograms } from "../programs/conda-programs.ts";
 import { binFolder, goBinary, type GoModule } from "../programs/go-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
+import { PINS } from "../pins.ts";
 
-const ACTIONLINT_VERSION = "1.7.12";
-const SHELLCHECK_VERSION = "0.11.0";
+const ACTIONLINT_VERSION = PINS.actionlint.version;
+const SHELLCHECK_VERSION = PINS.shellcheck.version;
 const PUBLISH_SCRIPT = "tools/release/publish.sh";
 
 const ACTIONLINT: GoModule = {

@@ -35,7 +35,7 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
     name: "java (jetcd-core)",
     requiredCommands: ["mvn", "java"],
     build: (cache) => {
-      const plugin = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath";
+      const plugin = "org.apache.maven.plugins:maven-dependency-plugin:build-classpath";
       const maven = ["-B", "-q", `-Dbuild.folder=${cache}`, "compile", plugin];
       run(["mvn", ...maven, `-Dmdep.outputFile=${join(cache, "classpath")}`], join(sourceFolder, "jetcd"));
     },

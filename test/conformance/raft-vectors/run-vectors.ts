@@ -5,6 +5,7 @@ import { type Directive, parseDataDriven } from "../../support/harness/data-driv
 import { confChangeScript } from "./conf-change-script.ts";
 import { interactionScript } from "./interaction-script.ts";
 import { quorumScript } from "./quorum-script.ts";
+import { PINS } from "../../../tools/pins.ts";
 
 /**
  * Runs one directive (a command in a test vector file) and returns its output. It keeps state between the directives of
@@ -12,7 +13,7 @@ import { quorumScript } from "./quorum-script.ts";
  */
 export type Script = (directive: Directive) => string;
 
-const MODULE = "go.etcd.io/raft/v3@v3.6.0";
+const MODULE = `go.etcd.io/raft/v3@v${PINS.raft.version}`;
 
 /** The folders of test vectors in etcd's Raft module, each with the function that creates its runner. */
 const scriptsByFolder: Readonly<Record<string, () => Script>> = {

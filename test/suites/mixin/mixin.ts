@@ -12,6 +12,7 @@ import { serverBinary } from "../../support/members/server-binary.ts";
 import { parseNumber, serverOption, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { JOB, Mixin } from "./mixin-rules.ts";
+import { PINS } from "../../../tools/pins.ts";
 
 const values = suiteCommand(
   "mixin",
@@ -24,8 +25,7 @@ selector of alerts and dashboards finds a series (so that thresholds do not coun
   .parse()
   .opts();
 
-/** The newest release of this series of etcd's root module on the Go module proxy. It contains the mixin. */
-const ETCD_MODULE = "go.etcd.io/etcd/v3@v3.6.8";
+const ETCD_MODULE = `go.etcd.io/etcd/v3@v${PINS.etcdRootModule.version}`;
 const PUT_EVERY_MS = 10;
 /** The fraction of the time for which one member is down, so that there are failures to count. */
 const DOWNTIME_FRACTION = 0.2;

@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { PINNED_ETCD } from "../../../tools/programs/etcd-binaries.ts";
+import { PINS } from "../../../tools/pins.ts";
 import {
   directLauncher,
   LAUNCHER_ENVIRONMENT,
@@ -29,7 +29,7 @@ test.each(DOCKERFILES)(
     const nodeImages = read(file).match(/\S*\/node:\S+/g);
     expect([...new Set(nodeImages)]).toEqual([parseBaseImage(read(file))]);
     expect(parseBaseImage(read(file))).toContain(`docker.io/library/node:${NODE_VERSION}-`);
-    expect(read(file)).toContain(`/etcd:${PINNED_ETCD}\n`);
+    expect(read(file)).toContain(`/etcd:v${PINS.etcdctl.version}\n`);
   },
 );
 

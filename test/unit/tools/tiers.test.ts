@@ -78,9 +78,9 @@ test("the nightly workflow takes its matrix from that list", () => {
   expect(jobs.verify.strategy.matrix).toEqual({ include: "${{ fromJSON(needs.plan.outputs.jobs) }}" });
 });
 
-test("the nightly workflow checks the pinned Node in a step that cannot fail the run", () => {
+test("the nightly workflow checks the pinned versions in a step that cannot fail the run", () => {
   expect(workflowJobs("nightly").plan.steps).toContainEqual(
-    expect.objectContaining({ run: "node tools/verify/warn-of-newer-node.ts", "continue-on-error": true }),
+    expect.objectContaining({ run: "node tools/verify/warn-of-newer-pins.ts", "continue-on-error": true }),
   );
 });
 
