@@ -1,5 +1,5 @@
 # One image for everything Kvorum runs: Node.js, Kvorum, its native modules and etcd's etcdctl, without a shell, npm or a package manager.
-# Replaces the default base image below. It must have the pinned Node.js (tools/node/package.json) on the PATH as `node`, and `npm`.
+# Replaces the default base image below. It must have the pinned Node.js (tools/node/package.json) on the PATH as `node`, `npm`, and GNU's `env`.
 ARG BASE=
 # The source of the image's Node.js. Set it if BASE is not available for the target architecture.
 ARG RUNTIME_BASE=

@@ -42,6 +42,17 @@ test("the build installs from an npm registry with a private CA only if it gets 
   expect(await build(npmrc, `--secret=id=ca,src=${ca.caFile}`)).toContain("installed: library tool");
 });
 
+test("the build refuses a base whose env lacks -S, because the image could not start", async () => {
+  const [busyBase, context] = ["localhost/kvorum-busybox-env:test", tempFolder()];
+  writeFileSync(join(context, "env"), '#!/bin/sh\necho "env: unrecognized option: S" >&2; exit 1\n', { mode: 0o755 });
+  writeFileSync(join(context, "Dockerfile"), `FROM ${base()}\nCOPY env /usr/bin/env\n`);
+  await withFileLock("images", async () => {
+    await buildah("bud", "--pull-never", `--tag=${busyBase}`, context);
+    const building = buildDockerfile(writeImageContext(), tempFolder(), [`--build-arg=BASE=${busyBase}`]);
+    await expect(building).rejects.toThrow("the base image's /usr/bin/env lacks -S");
+  });
+});
+
 test("the image has the public CAs, in the file that its etcdctl reads", async () => {
   const [image, folder] = ["localhost/kvorum-trust:test", tempFolder()];
   await withFileLock("images", () =>

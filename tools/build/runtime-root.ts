@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import { chmodSync, cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -18,7 +19,13 @@ if (process.versions.node !== NODE_VERSION)
   );
 
 /** `env` is needed to start Node with several flags, which a `#!` line cannot do by itself. */
-const PROGRAMS = [process.execPath, "/usr/bin/env"];
+const ENV = "/usr/bin/env";
+if (spawnSync(ENV, ["-S", `${process.execPath} --version`]).status !== 0)
+  throw new Error(
+    `the base image's ${ENV} lacks -S, as BusyBox's in Alpine does: choose one with GNU coreutils (--build-arg BASE=…)`,
+  );
+
+const PROGRAMS = [process.execPath, ENV];
 const CA_BUNDLE = "/etc/ssl/certs/ca-certificates.crt";
 /** The name resolution settings and the system's CA certificates. They are copied only if they exist. */
 const SETTINGS = ["/etc/nsswitch.conf", "/etc/protocols", "/etc/services", CA_BUNDLE];
