@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { appendFileSync, existsSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "../cache-folder.ts";
+import { describeOldProgram, type OldestVersion } from "../programs/old-program.ts";
 import { runCommand } from "./shell.ts";
 
 const NAME = "kvorum-demo";
@@ -12,6 +13,7 @@ const PREREQUISITES = [
   ["docker", ["info"], "the Docker engine does not respond"],
   ["docker", ["buildx", "version"], "Docker lacks buildx, which builds the image"],
 ] as const;
+const OLDEST_KIND: OldestVersion = { command: ["kind", "version"], version: "0.21", feature: "Kubernetes 1.29" };
 
 /**
  * A separate kubeconfig for the demo, so that the user's current context does not change. The file exists whenever the
@@ -23,7 +25,8 @@ const CLUSTER_FLAGS = [`--name=${NAME}`, `--kubeconfig=${kindKubeconfig}`] as co
 /** Returns the reason why kind cannot create a cluster on this machine, or undefined if it can. */
 export function findKindProblem(): string | undefined {
   const options = { stdio: "ignore", timeout: CHECK_TIMEOUT_MS } as const;
-  return PREREQUISITES.find(([program, args]) => spawnSync(program, args, options).status !== 0)?.[2];
+  const missing = PREREQUISITES.find(([program, args]) => spawnSync(program, args, options).status !== 0);
+  return missing?.[2] ?? describeOldProgram(OLDEST_KIND);
 }
 
 /** Creates the demo's cluster, or reuses the one from an earlier run. Returns the name of its context. */

@@ -16,6 +16,7 @@ import {
   type Target,
   type TargetOptions,
 } from "./target.ts";
+import { waitForObject } from "./wait-for-object.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 const RELEASE = "kvorum";
@@ -172,6 +173,7 @@ class Demo {
   async deletePod(): Promise<void> {
     narrator.heading("Delete a pod: the member restarts with its data");
     await this.#kubectl(["delete", "pod", "example-0"]);
+    await waitForObject(this.#target.kubectl, this.#namespace, "pod/example-0");
     await this.#wait("condition=Ready", "pod/example-0");
     await this.#wait("condition=Available", "etcdcluster/example", DETAIL);
   }

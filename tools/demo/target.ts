@@ -4,6 +4,8 @@ import { delimiter, join } from "node:path";
 import { createInterface } from "node:readline/promises";
 import { shellQuote } from "../../server/cli/io/shell-quote.ts";
 import { kubernetesBinary, preferPrebuiltKubernetes } from "../kubernetes/binaries.ts";
+import { requirePackages } from "../kubernetes/packages.ts";
+import { describeOldProgram, type OldestVersion } from "../programs/old-program.ts";
 import { chooseHost, parseHost, type Host } from "./choose-host.ts";
 import { DemoError } from "./demo-error.ts";
 import { imageContextFolder, writeImageContext } from "./image-context.ts";
@@ -31,6 +33,12 @@ export interface TargetOptions {
 
 const DEV_IMAGE = "localhost/kvorum:dev";
 
+/** The programs that the demo takes from the PATH, unless Kubernetes runs directly on this machine. */
+const OLDEST_CLIENTS: readonly OldestVersion[] = [
+  { command: ["kubectl", "version", "--client"], version: "1.26", feature: "kubectl events" },
+  { command: ["helm", "version", "--short"], version: "3.13", feature: "helm uninstall --ignore-not-found" },
+];
+
 const isRootOnLinux = process.platform === "linux" && process.getuid?.() === 0;
 
 /** Splits an image's name into the two values that the chart takes. */
@@ -43,7 +51,10 @@ export function splitImage(image: string): { readonly repository: string; readon
 
 /** Prepares the user's own Kubernetes cluster, or starts a throwaway one. */
 export async function prepareTarget({ context, image, on }: TargetOptions): Promise<Target> {
-  if (context !== undefined) return contextTarget(context, image);
+  if (context !== undefined) {
+    requireRecentClients();
+    return contextTarget(context, image);
+  }
   const isTerminal = process.stdin.isTTY && process.stdout.isTTY;
   const choice = chooseHost({ requested: on, kindUnavailableReason: findKindProblem(), isRootOnLinux, isTerminal });
   const host = choice === "ask" ? await promptForHost() : choice;
@@ -65,6 +76,11 @@ export async function removeThrowawayCluster({ on }: TargetOptions): Promise<voi
     narrator.line("The demo has no kind cluster. If it runs directly on this machine, repeat this command as root.");
 }
 
+function requireRecentClients(): void {
+  const problems = OLDEST_CLIENTS.flatMap((oldest) => describeOldProgram(oldest) ?? []);
+  if (problems.length > 0) throw new DemoError(`${problems.join("; ")}: put a newer one first on the PATH`);
+}
+
 async function promptForHost(): Promise<Host> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   try {
@@ -80,6 +96,7 @@ async function promptForHost(): Promise<Host> {
 }
 
 async function startKindTarget(image: string | undefined): Promise<Target> {
+  requireRecentClients();
   narrator.heading("Start a throwaway Kubernetes cluster with kind");
   narrator.line(
     `The demo adds the kind cluster kvorum-demo and the image ${DEV_IMAGE} to Docker. Your kubeconfig stays as it is.`,
@@ -95,9 +112,19 @@ function useKubeconfig(path: string): void {
 }
 
 async function startMachineTarget(requestedImage: string | undefined): Promise<Target> {
+  const { machineProblems } = await import("../kubernetes/check-machine.ts");
+  const problems = machineProblems();
+  if (problems.length > 0) {
+    throw new DemoError(
+      `Kubernetes cannot run directly on this machine:\n  ${problems.join("\n  ")}\n` +
+        "Correct that, or use Docker with --on kind, or a Kubernetes of your own with --context NAME.",
+    );
+  }
   narrator.heading("Start a throwaway Kubernetes cluster on this machine, with Kvorum as its etcd");
   const { hostChanges } = await import("../kubernetes/host-changes.ts");
   narrator.line(hostChanges());
+  // If apt has no lists yet, only the installation shows the versions. It therefore precedes the downloads.
+  requirePackages();
   preferPrebuiltKubernetes();
   const { builtImageId, loadImage, runningStore, up } = await import("../kubernetes/cluster.ts");
   const store = runningStore() ?? "kvorum";

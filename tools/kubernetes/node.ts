@@ -81,7 +81,8 @@ state = "${join(node.folder, "containerd", "state")}"
 
 function podNetwork(node: NodeLayout): object {
   return {
-    cniVersion: "1.0.0",
+    // The plugins of Ubuntu 22.04 reject a later version.
+    cniVersion: "0.4.0",
     name: "pods",
     plugins: [
       {

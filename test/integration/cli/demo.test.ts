@@ -42,6 +42,16 @@ test("reports a Docker engine that does not respond", () => {
   expect(demo(tempFolder(), { docker: '[ "$1" != info ]' })).toContain("the Docker engine does not respond");
 });
 
+test.each([
+  ["kind", "kind v0.20.0 go1.20.4 linux/amd64", "kind 0.20.0"],
+  ["kubectl", 'Client Version: version.Info{Major:"1", Minor:"20", GitVersion:"v1.20.2"}', "kubectl 1.20.2"],
+  ["helm", "v3.9.4+gdbc6d8e", "helm 3.9.4"],
+])("an old %s is reported before anything starts", (name, version, found) => {
+  const output = demo(tempFolder(), { [name]: `echo '${version}'` });
+  expect(output).toContain(`${found} is too old`);
+  expect(output).not.toContain("$ ");
+});
+
 test("in the user's own Kubernetes, --down keeps the operator and the CRDs if other namespaces need them", () => {
   const kubectl = '[ "$2" != get ] || echo etcdcluster.kvorum.io/production';
   const { stdout, stderr } = spawnSync("dist/bin/kvorum", ["demo", "--down", "--context=mine"], {
