@@ -1,7 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, chownSync, copyFileSync, mkdirSync, statfsSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { repositoryRoot } from "../../tools/repository-root.ts";
 import { convertBack, etcdOf, KVORUM, stateOf, writeSample } from "../conformance/conversion/converted-member.ts";
 import { tempFolder } from "../support/harness/temp-folder.ts";
 import { kvorumTool } from "../support/members/kvorum-tool.ts";
@@ -46,9 +47,18 @@ test("the check and the start accept a --wal-dir with another user's lost+found"
   const [dataDir, walDir] = [tempFolder(), join(tempFolder(), "wal")];
   const flags = [`--wal-dir=${walDir}`];
   await (await startServer([etcdOf("3.6")], dataDir, flags)).stop();
+  // Without root's privileges, only the checkout's owner may be able to read it, as in a home folder of mode 750.
+  const { uid, gid } = statSync(repositoryRoot);
+  execFileSync("chown", ["-R", `${uid}:${gid}`, dataDir, dirname(walDir)]);
   mkdirSync(join(walDir, "lost+found"), 0o700);
   chownSync(join(walDir, "lost+found"), 65_532, 65_532);
-  const unprivileged = ["--bounding-set=-dac_override,-dac_read_search", ...KVORUM];
+  const unprivileged = [
+    `--reuid=${uid}`,
+    `--regid=${gid}`,
+    "--clear-groups",
+    "--bounding-set=-dac_override,-dac_read_search",
+    ...KVORUM,
+  ];
   const check = [...unprivileged, "--check-data-dir", `--data-dir=${dataDir}`, ...flags];
   expect(execFileSync("setpriv", check, { encoding: "utf8" })).toMatch(/\naccepted\n$/);
   writeSample(await startServer(["setpriv", ...unprivileged], dataDir, flags), "kvorum");
