@@ -76,6 +76,9 @@ jobs:
         with:
           go-version: stable
           cache: false
+      # GitHub promises only 14 GB of free disk. Go's caches, the images and the clusters' volumes share it.
+      - name: Remove the SDKs that no step uses
+        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /usr/local/.ghcup
       # The runner has the other programs, such as gcc, Java and cargo. The throwaway Kubernetes installs its own.
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends age haproxy nginx skopeo spin strace zstd
       - run: npm ci

@@ -71,6 +71,22 @@ test.each(LISTS)(
   },
 );
 
+/** What the image ubuntu-24.04 of actions/runner-images has, and what the workflow's other steps provide. */
+const ON_THE_RUNNER =
+  "Linux root etcd Kubernetes Go Chromium cargo curl gcc git iptables mvn openssl ps python3 ss systemd-notify".split(
+    " ",
+  );
+
+test("the nightly workflow installs each need of its jobs that the runner lacks", () => {
+  const installed = workflowJobs("nightly")
+    .verify.steps.find(({ run }) => run?.includes("apt-get install"))
+    .run.split(" ");
+  const needs = LISTS.flatMap((list) => TIERS[list])
+    .filter((step) => !step.needs.includes("cgroup v1"))
+    .flatMap((step) => step.needs);
+  expect(needs.filter((need) => ![...ON_THE_RUNNER, ...installed].includes(need))).toEqual([]);
+});
+
 test("the nightly workflow takes its matrix from that list", () => {
   const jobs = workflowJobs("nightly");
   expect(jobs.plan.steps.find(({ id }) => id === "list").run).toContain('node tools/verify/nightly-jobs.ts "$LIST"');
