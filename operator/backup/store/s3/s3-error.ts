@@ -115,8 +115,7 @@ export function s3StoreError(error: unknown, request: StoreRequest): unknown {
   const { names, status } = errorIdentifiers(error);
   const knownName = names.find((name) => Object.hasOwn(DIAGNOSIS_BY_NAME, name));
   const ownDiagnosis = knownName === undefined ? diagnoseStatus(status, names) : diagnoseName(knownName);
-  const isOverruled =
-    (isThrottlingError(error) || isTransientError(error)) && OVERRULED_FAULTS.includes(ownDiagnosis?.fault);
+  const isOverruled = isRetriedBySdk(error) && OVERRULED_FAULTS.includes(ownDiagnosis?.fault);
   const diagnosis = isOverruled ? retried(knownName === undefined ? undefined : ownDiagnosis) : ownDiagnosis;
   if (!diagnosis) return error;
   const reason = knownName ?? serverCode(error) ?? (status === undefined ? error.name : `status ${String(status)}`);
@@ -139,6 +138,11 @@ export function s3StoreError(error: unknown, request: StoreRequest): unknown {
 function diagnoseName(name: string): Diagnosis | undefined {
   const hasAgent = process.env["AWS_CONTAINER_CREDENTIALS_FULL_URI"] !== undefined;
   return name === "CredentialsProviderError" && hasAgent ? CREDENTIALS_AGENT : DIAGNOSIS_BY_NAME[name];
+}
+
+function isRetriedBySdk(error: Error): boolean {
+  const sdkError = error as Parameters<typeof isTransientError>[0];
+  return isThrottlingError(sdkError) || isTransientError(sdkError);
 }
 
 /** Returns the diagnosis for a retry. It keeps the remedy for a known error code. */

@@ -21,6 +21,7 @@ afterEach(() => harness.stop());
 const pod = (name: string, labels: Record<string, string> = {}) => ({
   metadata: { name, namespace: "default", labels },
 });
+const page = (token) => JSON.stringify({ metadata: { resourceVersion: "1", continue: token }, items: [pod("p")] });
 const db = { namespace: "default", name: "db" };
 
 async function expectKubeError(promise: Promise<unknown>): Promise<KubeError> {
@@ -113,7 +114,6 @@ describe("lists", () => {
     ["a missing token ends a list", ["a", undefined], 2],
     ["a repeated token makes a list start again without paging", ["a", "a", undefined], 1],
   ])("%s", async (_, tokens, count) => {
-    const page = (token) => JSON.stringify({ metadata: { resourceVersion: "1", continue: token }, items: [pod("p")] });
     const server = await scriptedServer(tokens.map((token) => ({ body: page(token) })));
     const { items } = await harness.client({ connection: { ...harness.connection, server: server.url } }).list(podKind);
     expect(items).toHaveLength(count);

@@ -30,7 +30,7 @@ test("on cgroup v1, a worker gets a folder in each hierarchy", () => {
   const root = tempFolder();
   for (const name of ["cpu", "memory"]) mkdirSync(join(root, name));
   createWorkerCgroup(worker, root);
-  expect(readdirSync(root, { recursive: true }).toSorted()).toEqual(
+  expect(readdirSync(root, { recursive: true, encoding: "utf8" }).toSorted()).toEqual(
     ["cpu", "memory"].flatMap((name) => [name, name + worker.cgroup]),
   );
   expect(missingControllers(root)).toEqual(["cpuset", "pids"]);

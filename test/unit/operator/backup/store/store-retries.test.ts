@@ -76,7 +76,12 @@ test("a skewed clock is retried once the SDK has corrected it, and reported if t
   const headers = { date: new Date(Date.now() + 3_600_000).toUTCString() };
   const skewed = { ...s3Error(403, "RequestTimeTooSkewed"), headers };
   expect(await lookUp([CREDENTIALS], [skewed, { ...MISSING, headers }])).toBeUndefined();
-  await expect(lookUp([CREDENTIALS], Array(6).fill(skewed))).rejects.toThrow("synchronize the clocks");
+  await expect(
+    lookUp(
+      [CREDENTIALS],
+      Array.from({ length: 6 }, () => skewed),
+    ),
+  ).rejects.toThrow("synchronize the clocks");
 });
 
 test.each(["ETIMEDOUT", "ESOCKETTIMEDOUT", "ECONNREFUSED", "ECONNRESET", "ENOENT", "ENOTFOUND", "TIMEOUT", "EPIPE"])(
