@@ -1,10 +1,11 @@
 import { hexId, type NodeId } from "../base/ids.ts";
 import { isOlderVersion, parseStoredVersion } from "../base/minor-version.ts";
+import { alarmName } from "../apply/alarm-name.ts";
 import type { ApplyEvent } from "../apply/outcome.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log } from "../ports/log.ts";
-import type { Logger } from "../ports/logger.ts";
-import { AlarmType } from "../proto/gen/rpc_pb.js";
+import type { LogFields, Logger } from "../ports/logger.ts";
+import { AlarmType, type AlarmMember } from "../proto/gen/rpc_pb.js";
 import type { Replica } from "../data-dir/replica.ts";
 import type { Compactor } from "./store/compactor.ts";
 import type { Logins } from "./logins.ts";
@@ -61,7 +62,11 @@ export class ApplyEffects {
       case "quota-exceeded":
         this.#options.spaceAlarm.onExceeded(event.costBytes, event.isSizeCurrent);
         break;
+      case "alarm-raised":
+        logger.warn("alarm raised", alarmFields(event.alarm));
+        break;
       case "alarm-cleared":
+        logger.warn("alarm disarmed", alarmFields(event.alarm));
         if (event.alarm.memberID === selfId && event.alarm.alarm === AlarmType.NOSPACE)
           replica.machine.indexMemory.setCausedNoSpaceAlarm(false);
         break;
@@ -87,7 +92,6 @@ export class ApplyEffects {
       case "downgrade-changed":
       case "lease-granted":
       case "lease-revoked":
-      case "alarm-raised":
         break;
     }
   }
@@ -99,6 +103,10 @@ export class ApplyEffects {
     // The other members may still need the messages that are in flight.
     if (id === selfId) clock.after(REMOVED_GRACE_MS, onSelfRemoved);
   }
+}
+
+function alarmFields({ alarm, memberID }: AlarmMember): LogFields {
+  return { alarm: alarmName(alarm), from: hexId(memberID) };
 }
 
 function isDowngrade(version: string, previous: string | undefined): boolean {

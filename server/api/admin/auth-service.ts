@@ -3,7 +3,7 @@ import { create } from "@bufbuild/protobuf";
 import { tokenPrefix } from "../../auth/simple-tokens.ts";
 import type { Node } from "../../node/node.ts";
 import type { PasswordHasher } from "../../ports/password-hasher.ts";
-import { AuthStatusResponseSchema, type Auth, type AuthStatusResponse } from "../../proto/gen/rpc_pb.js";
+import { AlarmType, AuthStatusResponseSchema, type Auth, type AuthStatusResponse } from "../../proto/gen/rpc_pb.js";
 import type { ResponseMessage } from "../../apply/outcome.ts";
 import type { Command } from "../../replica/command.ts";
 import type { CallContext, Implementation } from "../../rpc/service.ts";
@@ -41,7 +41,8 @@ export function authService({ node, access, hasher }: AuthServiceOptions): Imple
         ? propose(call, { authStatus })
         : readAuthStatus(node, access, call),
     authenticate(request, call) {
-      refuseOnLearner(node);
+      // `etcdctl defrag` logs in at the member that it defragments. At other times, a voter answers sooner.
+      if (!node.machine.alarms.has(AlarmType.NOSPACE)) refuseOnLearner(node);
       return login({ node, access, hasher, newTokenPrefix: () => tokenPrefix(randomInt) }, request, call);
     },
     async userAdd({ name, options, password }, call) {

@@ -26,7 +26,7 @@ import type { CallContext, Implementation, StreamCall } from "../../rpc/service.
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
-import { alarmName } from "./alarm-name.ts";
+import { alarmName } from "../../apply/alarm-name.ts";
 import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
 import { LongCall } from "../long-call.ts";
@@ -53,8 +53,8 @@ export function maintenanceService(
       await access.requireCaller(call);
       return status(node);
     },
+    // etcd refuses this on a learner, which then raises NOSPACE again after every recovery.
     async defragment(_request, call) {
-      refuseOnLearner(node);
       await access.requireAdmin(call);
       await (servingState
         ? servingState.suspendDuring(() => node.state.defragmenter.run())

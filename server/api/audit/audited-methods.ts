@@ -28,7 +28,7 @@ import {
   type TxnResponse,
 } from "../../proto/gen/rpc_pb.js";
 import type { ResignRequest } from "../../proto/gen/v3election_pb.js";
-import { alarmName } from "../admin/alarm-name.ts";
+import { alarmName } from "../../apply/alarm-name.ts";
 import { MAX_PEER_URLS } from "../admin/peer-urls.ts";
 import { queuePrefix, queueRange } from "../concurrency/wait-queue.ts";
 

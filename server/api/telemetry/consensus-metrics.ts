@@ -4,7 +4,7 @@ import type { Node } from "../../node/node.ts";
 import type { Metrics } from "../../ports/metrics.ts";
 import { AlarmType } from "../../proto/gen/rpc_pb.js";
 import { faultStatus } from "../../rpc/fault-status.ts";
-import { alarmName } from "../admin/alarm-name.ts";
+import { alarmName } from "../../apply/alarm-name.ts";
 import { registerRows, seriesIfObserved, type MetricRow } from "./metric-rows.ts";
 
 /** Registers the Raft metrics: leadership, proposed, committed and applied entries, and apply and range latency. */
