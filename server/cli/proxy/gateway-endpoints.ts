@@ -15,29 +15,42 @@ const HOST_NAME = /^[\w.-]+$/;
 /** Parses endpoints into hosts and ports, ignoring any scheme. */
 export function parseRemotes(endpoints: readonly string[]): readonly Remote[] {
   return endpoints.map((endpoint) => {
-    const hostAndPort = /^[a-z]+:\/\/([^/]+)/i.exec(endpoint)?.[1] ?? endpoint;
-    const address = splitHostPort(hostAndPort);
-    if (!address) throw new ProxyStartupError(`error parsing endpoint ${JSON.stringify(hostAndPort)}`, "stdout");
-    // As in etcd, a port that is out of range becomes 0, on which nothing listens.
-    return { host: address.host, port: address.port > PORT_MAX ? 0 : address.port, priority: 0, weight: 0 };
+    const remote = parseRemote(endpoint);
+    if (!remote)
+      throw new ProxyStartupError(`error parsing endpoint ${JSON.stringify(hostAndPort(endpoint))}`, "stdout");
+    return remote;
   });
 }
 
+function parseRemote(endpoint: string): Remote | undefined {
+  const address = splitHostPort(hostAndPort(endpoint));
+  // As in etcd, a port that is out of range becomes 0, on which nothing listens.
+  return address && { host: address.host, port: address.port > PORT_MAX ? 0 : address.port, priority: 0, weight: 0 };
+}
+
+/** Removes the scheme and the path of a URL. A path with a colon stays, because it is another endpoint. */
+function hostAndPort(endpoint: string): string {
+  return /^[a-z]+:\/\/([^/]+)(?:\/[^:]*)?$/i.exec(endpoint)?.[1] ?? endpoint;
+}
+
 /**
- * Reads the endpoints of --endpoints-file, which commas or white space separate. `#` begins a comment. Rejects if the file
- * lists none, or an invalid one.
+ * Reads the endpoints of --endpoints-file, which commas, semicolons or white space separate. `#` begins a comment.
+ * Rejects if the file lists none, or an invalid one.
  */
 export async function readEndpointsFile(path: string): Promise<readonly Remote[]> {
   const text = await readFile(path)
     .then(fileText)
     .catch((error: unknown) => {
-      throw new ProxyStartupError(`cannot read --endpoints-file: ${messageOf(error)}`);
+      throw new ProxyStartupError(`cannot read --endpoints-file ${path}: ${messageOf(error)}`);
     });
-  const endpoints = text.replaceAll(/#.*/g, "").match(/[^\s,]+/g) ?? [];
-  const remotes = parseRemotes(endpoints);
-  const invalid = endpoints[remotes.findIndex(({ host, port }) => port === 0 || !(HOST_NAME.test(host) || isIP(host)))];
-  if (invalid !== undefined)
-    throw new ProxyStartupError(`${JSON.stringify(invalid)} in ${path} is not a valid host and port`);
+  const list = text.replaceAll(/#.*/g, "");
+  if (/^[ \t]*;[; \t]*[^\s;]/m.test(list))
+    throw new ProxyStartupError(`a line of ${path} starts with ";": remove that, or begin a comment with "#"`);
+  const remotes = (list.match(/[^\s,;]+/g) ?? []).map((endpoint) => {
+    const remote = parseRemote(endpoint);
+    if (remote && remote.port !== 0 && (HOST_NAME.test(remote.host) || isIP(remote.host))) return remote;
+    throw new ProxyStartupError(`${JSON.stringify(endpoint)} in ${path} is not a valid host and port`);
+  });
   if (remotes.length === 0) throw new ProxyStartupError(`no endpoints found in ${path}`);
   return remotes;
 }

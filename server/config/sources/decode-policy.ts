@@ -1,10 +1,11 @@
 import * as yaml from "yaml";
 import { messageOf } from "../../base/message-of.ts";
-import { parsePolicy } from "../../policy/parse-policy.ts";
+import { AMBIGUOUS_NUMBER, parsePolicy } from "../../policy/parse-policy.ts";
 import { PolicyError, type PolicyPath } from "../../policy/policy-error.ts";
 import type { Policy } from "../../policy/policy.ts";
 import { accepted, rejected, type Parsed } from "../parsed.ts";
 import { fileText } from "./file-text.ts";
+import { findLookAlike } from "./look-alike.ts";
 
 /** Decodes and validates a policy file in YAML or JSON. The reason for a rejection names the line. */
 export function decodePolicy(bytes: Uint8Array): Parsed<Policy> {
@@ -20,6 +21,15 @@ function parsePolicyText(text: string): Parsed<Policy> {
   const atLine = (offset: number, problem: string): Parsed<Policy> =>
     rejected(`line ${String(lineCounter.linePos(offset).line)}: ${problem}`);
   const documents = yaml.parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: "error" });
+  // This comes first, because such a character also causes syntax errors that do not show it.
+  for (const scalar of documents.flatMap(scalarsOf)) {
+    const [start = 0, end = 0] = scalar.range ?? [];
+    const source = text.slice(start, end);
+    const lookAlike = findLookAlike(source);
+    if (lookAlike) return atLine(start + lookAlike.offset, lookAlike.problem);
+    // YAML has read 1.000 as 1, but `parsePolicy` needs to see what the author wrote.
+    if (AMBIGUOUS_NUMBER.test(source)) scalar.value = source;
+  }
   const [syntaxError] = documents.flatMap(({ errors }) => errors);
   if (syntaxError) return atLine(syntaxError.pos[0], syntaxError.message);
   const [document, second] = documents.filter(({ contents }) => !yaml.isScalar(contents) || contents.value !== null);
@@ -30,6 +40,12 @@ function parsePolicyText(text: string): Parsed<Policy> {
     if (!(error instanceof PolicyError) || !document) throw error;
     return atLine(offsetOf(document, error.path), error.message);
   }
+}
+
+function scalarsOf(document: yaml.Document.Parsed): readonly yaml.Scalar[] {
+  const scalars: yaml.Scalar[] = [];
+  yaml.visit(document, { Scalar: (_, scalar) => void scalars.push(scalar) });
+  return scalars;
 }
 
 /** Returns the position of a value in the text. A missing or inherited value has the position of its parent. */

@@ -49,7 +49,7 @@ test.each([
 test.each([
   [["--silence-timeout=1999ms"], "--silence-timeout must be 0 or at least 2s"],
   [["--silence-timeout=-2s"], "--silence-timeout must be 0 or at least 2s"],
-  [["--endpoints-file=/nonexistent"], "cannot read --endpoints-file: ENOENT"],
+  [["--endpoints-file=/nonexistent"], "cannot read --endpoints-file /nonexistent: ENOENT"],
   [["--endpoints-file=/dev/null"], "no endpoints found in /dev/null"],
   [["--endpoints-file=/dev/null", "--discovery-srv=x.invalid"], "cannot be used together"],
   [["--silence-timeout=2s", "--endpoints=localhost:7777", "--listen-addr=127.0.0.1:7777"], "should not resolve to"],

@@ -89,10 +89,34 @@ test.each([
     "audit:\n  rules:\n  - operations: [write]",
     'line 3: audit.rules[0].operations[0] must be one of Read, Write, Admin, Login, Denied, not "write"',
   ],
+  [
+    "limits:\n- prefix: “/a/”",
+    String.raw`line 2: U+201C is a typographic quote: replace it with " or ', or write \u201c`,
+  ],
+  ["limits:\n- user: ‘a’", "line 2: U+2018 is a typographic quote"],
+  ["audit:\n  rules:\n  - { user: „a“, operations: [Read] }", "line 3: U+201E is a typographic quote"],
+  ["limits:\n- prefix: /a/\u00A0", "line 2: U+00A0 is a special space"],
+  ["limits:\n- prefix: /a/\n\u00A0\u00A0keys: 1", "line 3: U+00A0 is a special space"],
+  ["limits:\n- prefix:\u00A0/a/", "line 2: U+00A0 is a special space"],
+  ["limits:\n- user: 'a\u200B'", "line 2: U+200B is an invisible character"],
+  ["limits:\n- prefix: /team\u2011a/", "line 2: U+2011 is a typographic dash"],
+  ["limits:\n- prefix: /a/\n  bytes: 1.000", 'line 3: limits[0].bytes is "1.000", which is ambiguous: write 1000 or 1'],
+  ['limits:\n- { user: a, requestsPerSecond: "2.500" }', "which is ambiguous: write 2500 or 2.5"],
+  ["limits:\n- prefix: /cafe\u0301/", "line 2: U+0301 is a separate accent"],
   ["limits: []\nlimits: []", "line 2: Map keys must be unique"],
   ["limits: []\n---\naudit: {}", 'line 2: the policy continues after "---"'],
 ])("mistake %# is rejected with its line and cause", (text, reason) => {
   expect(decode(text)).toEqual({ ok: false, reason: expect.stringContaining(reason) });
+});
+
+test("an escape writes any character exactly, and a comment may hold any", () => {
+  const decoded = decode(`# “Tenants”\u00A0–\nlimits:\n- user: "\\u201ca\\u00a0" # ’`);
+  expect(decoded.ok && decoded.value.limits).toEqual([{ kind: "user", user: "“a\u00A0", limits: {} }]);
+});
+
+test("UTF-16 without a byte-order mark is rejected with that cause", () => {
+  const decoded = decodePolicy(Buffer.from("limits: []", "utf16le"));
+  expect(decoded).toEqual({ ok: false, reason: expect.stringContaining("UTF-16") });
 });
 
 test("a file in a legacy encoding is rejected, because its prefixes would match no key", () => {

@@ -15,6 +15,7 @@ function fileWith(text: string | Buffer): string {
 test.each([
   ["https://a:1,http://b:2", ["a:1", "b:2"]],
   [" a:1\r\n[::1]:2,\n", ["a:1", "[::1]:2"]],
+  ["http://a:1/;http://b:2/; c:3;\n;;", ["a:1", "b:2", "c:3"]],
   ["# members\r\na:65535 # b:1\r\n#c:1", ["a:65535"]],
 ])("the file %j lists %j", async (text, addresses) => {
   expect((await readEndpointsFile(fileWith(text))).map(addressOf)).toEqual(addresses);
@@ -25,9 +26,22 @@ test("the file may be UTF-16 with a byte-order mark", async () => {
   expect((await readEndpointsFile(path)).map(addressOf)).toEqual(["a:1"]);
 });
 
-test.each(["a:65536", "a:", "ENDPOINTS=a:1", "'a:1"])("a file with %j is refused", async (text) => {
-  await expect(readEndpointsFile(fileWith(`b:1,${text}`))).rejects.toThrow(`"${text}" in `);
+test.each([
+  ["UTF-16 without a byte-order mark", Buffer.from("a:1\r\n", "utf16le"), "UTF-16"],
+  ["a legacy encoding", Buffer.from("# é\na:1", "latin1"), "not valid UTF-8"],
+  ["a comment of an INI file", "a:1\n; b:2", 'begin a comment with "#"'],
+])("the error for %s names the file and the cause", async (_, content, cause) => {
+  const path = fileWith(content);
+  await expect(readEndpointsFile(path)).rejects.toThrow(path);
+  await expect(readEndpointsFile(path)).rejects.toThrow(cause);
 });
+
+test.each(["a:65536", "a:", "a", "ENDPOINTS=a:1", "'a:1", "“http://a:1”", "http://a:1/|http://c:2"])(
+  "a file with %j is refused",
+  async (text) => {
+    await expect(readEndpointsFile(fileWith(`b:1,${text}`))).rejects.toThrow(`"${text}" in `);
+  },
+);
 
 test("each change of the file is applied once, and each problem is logged once and changes nothing", async () => {
   const path = fileWith("a:1");
@@ -58,7 +72,7 @@ test("each change of the file is applied once, and each problem is logged once a
   expect(events).toEqual([
     "a:1,b:2",
     `no endpoints found in ${path}`,
-    'error parsing endpoint "b"',
+    `"b" in ${path} is not a valid host and port`,
     "a loop",
     expect.stringContaining("ENOENT"),
     "b:2",
