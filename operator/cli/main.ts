@@ -1,6 +1,7 @@
+import { standardTextLog } from "../../server/cli/io/standard-log.ts";
 import { operatorMain } from "./operator-command.ts";
 
 process.exitCode = await operatorMain(process.argv.slice(2), {
-  out: (text) => void process.stdout.write(text),
-  err: (text) => void process.stderr.write(text),
+  out: standardTextLog("stdout"),
+  err: standardTextLog("stderr"),
 });

@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
-import { standardStream } from "../../server/observability/standard-stream.ts";
+import { isatty } from "node:tty";
+import { standardErrorLogger } from "../../server/cli/io/standard-log.ts";
 import type { Config } from "../config/config.ts";
 import { OPERATOR_VERSION } from "../config/version.ts";
 import { systemClock } from "../kube/clock.ts";
@@ -126,10 +127,9 @@ function createLeaderElector(
 }
 
 function createLogger({ logLevel, logFormat }: Config): Logger {
-  const autoFormat = process.stderr.isTTY ? "text" : "json";
+  const autoFormat = isatty(2) ? "text" : "json";
   const format = logFormat === "auto" ? autoFormat : logFormat;
-  // The stream is synchronous, so that a line that explains an exit is written before the process exits.
-  return operatorLogger({ level: logLevel, format, destination: standardStream("stderr") });
+  return standardErrorLogger((destination) => operatorLogger({ level: logLevel, format, destination }));
 }
 
 /**

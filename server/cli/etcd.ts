@@ -4,11 +4,11 @@ import type { Config } from "../config/config.ts";
 import { fileText } from "../config/sources/file-text.ts";
 import { helpText, USAGE } from "../config/flags/help.ts";
 import { jsonLogger } from "../observability/json-logger.ts";
-import { standardStream } from "../observability/standard-stream.ts";
 import type { Logger } from "../ports/logger.ts";
 import { runDataDirCheck } from "./check-data-dir.ts";
 import { CommandError } from "./command-error.ts";
 import { createMemberLogger } from "./io/member-logger.ts";
+import { standardErrorLogger } from "./io/standard-log.ts";
 import { loadMemberConfig } from "./load-member-config.ts";
 import { handleFailures } from "../main/fatal.ts";
 import { serve } from "../main/serve.ts";
@@ -56,6 +56,6 @@ function tryCreateLogger(config: Config): Logger | undefined {
 /** Prints a usage error as plain text, or logs an invalid configuration as JSON. Then sets the exit code. */
 function reportStartupError(message: string, exitCode: number): void {
   if (exitCode === 2) process.stderr.write(`${message}\n${USAGE}`);
-  else jsonLogger(standardStream("stderr"), "info").error("failed to verify flags", { error: message });
+  else standardErrorLogger((output) => jsonLogger(output, "info")).error("failed to verify flags", { error: message });
   process.exitCode = exitCode;
 }

@@ -1,3 +1,5 @@
+import { flushLogs } from "../observability/log-queue.ts";
+
 /**
  * The environment variable in which the launcher passes the inherited disposition of SIGHUP: `ignored` or `default`.
  * Node resets the disposition before any script can read it.
@@ -30,6 +32,7 @@ export function onShutdownSignal(stop: (signal: NodeJS.Signals) => Promise<void>
       void stop(signal).finally(() => {
         // The kernel ignores a signal's default action for PID 1 of a container.
         if (process.pid === 1) process.exit(0);
+        flushLogs();
         process.removeAllListeners(signal);
         process.kill(process.pid, signal);
       });

@@ -58,7 +58,7 @@ export class AuditWriter {
   write(line: string): void {
     this.#lines++;
     // A UTF-16 code unit takes at most three bytes.
-    if (this.#queuedBytes + 3 * line.length > MAX_QUEUED_AUDIT_BYTES) this.#droppedLines++;
+    if (this.#queuedBytes + 3 * line.length > MAX_QUEUED_AUDIT_BYTES) this.#dropLine();
     else this.#queuedBytes += this.#queue.write(line, this.#queuedBytes);
     this.#draining ??= this.#drain();
   }
@@ -72,6 +72,11 @@ export class AuditWriter {
     if ((await Promise.race([this.#draining, timeout.promise])) === "timeout")
       logger.warn("the last audit lines are lost, because the audit log's output does not accept them");
     timer.cancel();
+  }
+
+  #dropLine(): void {
+    if (this.#droppedLines++ === this.#reportedLines)
+      this.#options.logger.error("the audit log's output does not keep up; lines are dropped until it does");
   }
 
   async #drain(): Promise<void> {
@@ -91,7 +96,6 @@ export class AuditWriter {
     const count = this.#droppedLines - this.#reportedLines;
     if (count === 0 || (await this.#send(Buffer.from(droppedLine(count)))).length > 0) return;
     this.#reportedLines += count;
-    // The ordinary log is synchronous and may share the pipe, so it hears of an overflow only after the pipe has drained.
     logger.warn("dropped audit lines; use a faster output, or narrow the audit rules", { count });
   }
 

@@ -8,28 +8,35 @@ interface LogLine extends Readonly<Record<string, unknown>> {
   readonly msg: string;
 }
 
-/** Creates a destination that writes each log line to all outputs in the given format. */
-export function logDestination(outputs: readonly DestinationStream[], format: "json" | "console"): DestinationStream {
-  const all: DestinationStream = {
-    write(line) {
+/** The priorities of syslog, by level. */
+const PRIORITIES: Readonly<Record<string, string>> = { error: "<3>", warn: "<4>", info: "<6>", debug: "<7>" };
+
+/**
+ * Creates a destination that writes each log line to all outputs in the given format. With `hasPriority`, a line begins
+ * with its priority, as systemd's journal expects.
+ */
+export function logDestination(
+  outputs: readonly DestinationStream[],
+  format: "json" | "console",
+  { hasPriority = false } = {},
+): DestinationStream {
+  return {
+    write(json) {
+      const priority = hasPriority ? (PRIORITIES[(JSON.parse(json) as LogLine).level] ?? "") : "";
+      const line = priority + (format === "console" ? consoleLine(json) : json);
       for (const output of outputs) output.write(line);
     },
   };
-  return format === "console" ? consoleLines(all) : all;
 }
 
 /**
- * Converts JSON log lines to the human-readable format of zap's console encoder: tab-separated columns, followed by the
+ * Converts a JSON log line to the human-readable format of zap's console encoder: tab-separated columns, followed by the
  * other fields as JSON.
  */
-function consoleLines(destination: DestinationStream): DestinationStream {
-  return {
-    write(json) {
-      const { level, ts, caller, msg, ...fields } = JSON.parse(json) as LogLine;
-      const rest = Object.keys(fields).length === 0 ? [] : [formatSpacedJson(fields)];
-      destination.write(`${[ts, level, caller, msg, ...rest].join("\t")}\n`);
-    },
-  };
+function consoleLine(json: string): string {
+  const { level, ts, caller, msg, ...fields } = JSON.parse(json) as LogLine;
+  const rest = Object.keys(fields).length === 0 ? [] : [formatSpacedJson(fields)];
+  return `${[ts, level, caller, msg, ...rest].join("\t")}\n`;
 }
 
 /** Formats a value as one line of JSON, with a space after every colon and comma. */

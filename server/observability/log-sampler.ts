@@ -6,8 +6,8 @@ const INITIAL = 100;
 const THEREAFTER = 100;
 
 /**
- * Decides whether a log line is written. Logging is synchronous, so a client must not be able to trigger lines faster
- * than the log's consumer reads them.
+ * Decides whether a log line is written. A client must not be able to trigger so many lines that they displace the
+ * others.
  */
 export class LogSampler {
   readonly #counts = new Map<string, number>();

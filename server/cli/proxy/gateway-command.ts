@@ -9,7 +9,7 @@ import { notifyReady } from "../../host/notify-ready.ts";
 import { trustSystemCAs } from "../../host/x509/system-cas.ts";
 import { openFilesMax } from "../../host/process-limits.ts";
 import { jsonLogger } from "../../observability/json-logger.ts";
-import { standardStream } from "../../observability/standard-stream.ts";
+import { standardErrorLogger } from "../io/standard-log.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Remote } from "../../proxy/tcp/remote-picker.ts";
 import { MIN_SILENCE_TIMEOUT_MS } from "../../proxy/tcp/member-probe.ts";
@@ -28,7 +28,7 @@ export async function gatewayMain(args: readonly string[]): Promise<void> {
 }
 
 async function start(flags: FlagValues): Promise<void> {
-  const logger = jsonLogger(standardStream("stderr"), "info", "kvorum/gateway");
+  const logger = standardErrorLogger((output) => jsonLogger(output, "info", "kvorum/gateway"));
   const { guard } = handleFailures(logger);
   logger.info("Running: ", { args: process.argv.slice(1) });
   const silenceTimeoutMs = parseSilenceTimeout(flags);

@@ -4,7 +4,7 @@ import { jsonLogger } from "../../observability/json-logger.ts";
 import { callMetrics } from "../../observability/call-metrics.ts";
 import { observeEventLoopDelay } from "../../observability/event-loop-delay.ts";
 import { prometheusMetrics, type ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
-import { standardStream } from "../../observability/standard-stream.ts";
+import { standardErrorLogger } from "../io/standard-log.ts";
 import { GrpcServer } from "../../grpc/grpc-server.ts";
 import { notifyReady } from "../../host/notify-ready.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
@@ -42,7 +42,7 @@ async function start(flags: FlagValues): Promise<void> {
   const problem = validateGrpcProxyFlags(flags);
   if (problem !== undefined) throw new ProxyStartupError(problem);
   const level = flags.isEnabled("debug") ? "debug" : "info";
-  const logger = jsonLogger(standardStream("stderr"), level, "kvorum/grpc-proxy");
+  const logger = standardErrorLogger((output) => jsonLogger(output, level, "kvorum/grpc-proxy"));
   const { guard } = handleFailures(logger);
   if (flags.isEnabled("enable-pprof")) logger.warn("--enable-pprof has no effect, because Kvorum is not a Go program");
   const address = flags.text("listen-addr");

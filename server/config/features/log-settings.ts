@@ -32,17 +32,23 @@ const MEGABYTE = 1024 * 1024;
 /** The size that lumberjack, etcd's log rotation library, uses if `maxsize` is 0. */
 const DEFAULT_MAX_MEGABYTES = 100;
 const STREAMS: readonly string[] = ["default", "stderr", "stdout"];
-const JOURNAL = "systemd/journal";
+/** The output that stands for systemd's journal. */
+export const JOURNAL_OUTPUT = "systemd/journal";
+/** Matches an output that is a URL. Any other is a path, even with a colon or a percent sign. */
+const URL_START = /^(?:file:|[a-z][a-z\d+.-]*:\/\/)/i;
+const FILE_URL = /^file:(?:\/\/(?:localhost)?|(?!\/\/))(\/[^?#]*)$/i;
 
 /** Returns the first error in the log outputs or log format, in etcd's wording, or undefined if they are valid. */
 export function validateLogOutputs(settings: Settings): string | undefined {
   const outputs = settings.get("log-outputs");
   if (outputs.length > 1 && outputs.includes("default")) return `multi logoutput for "default" is not supported yet`;
-  if (outputs.includes(JOURNAL)) {
-    return `--log-outputs=${JOURNAL} is not supported: use "stderr", which systemd forwards to the journal`;
-  }
+  if (outputs.length > 1 && outputs.includes(JOURNAL_OUTPUT))
+    return `running with ${JOURNAL_OUTPUT} but other '--log-outputs' values are configured: remove it or the others`;
+  const invalid = outputs.find((output) => resolveOutput(output) === undefined);
+  if (invalid !== undefined)
+    return `invalid URL ${JSON.stringify(invalid)} in --log-outputs: use a path, or a URL such as file:///var/log/etcd.log without a host, query or fragment`;
   const files = outputs.filter((output) => !STREAMS.includes(output));
-  if (settings.get("enable-log-rotation") && files.length !== 1) {
+  if (settings.get("enable-log-rotation") && (files.length > 1 || (files.length === 0 && outputs.length <= 1))) {
     return "--log-outputs requires a single file path when --log-rotate-config-json is defined";
   }
   const format = settings.get("log-format");
@@ -60,11 +66,23 @@ export function parseLogLevel(settings: Settings): LogLevel | undefined {
   return text === "warning" ? "warn" : LOG_LEVELS.find((level) => level === text);
 }
 
-/** Returns the log outputs without duplicates. Each is `stderr`, `stdout` or the path of a file. */
+/** Returns the log outputs without duplicates. Each is `stderr`, `stdout`, `systemd/journal` or the path of a file. */
 export function resolveLogOutputs(settings: Settings): readonly string[] {
   const outputs = settings.get("log-outputs");
   const effectiveOutputs = outputs.length === 0 ? ["default"] : outputs;
-  return Object.freeze([...new Set(effectiveOutputs.map((output) => (output === "default" ? "stderr" : output)))]);
+  return Object.freeze([...new Set(effectiveOutputs.flatMap((output) => resolveOutput(output) ?? []))]);
+}
+
+/** Replaces `default` with its stream, and a file's URL with its path. Returns undefined for any other URL, as zap does. */
+function resolveOutput(output: string): string | undefined {
+  if (output === "default") return "stderr";
+  if (!URL_START.test(output)) return output;
+  const path = FILE_URL.exec(output)?.[1];
+  try {
+    return path && decodeURIComponent(path);
+  } catch {
+    return undefined;
+  }
 }
 
 /**

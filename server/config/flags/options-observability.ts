@@ -35,7 +35,7 @@ export const LOGGING_OPTIONS = [
     kind: "strings",
     default: "default",
     status: "works",
-    help: 'Comma-separated destinations of the log: "stderr", "stdout", "default" (stderr), or the path of a file.',
+    help: 'Comma-separated destinations of the log: "stderr", "stdout", "default" (stderr), "systemd/journal", or a file\'s path or URL.',
   },
   {
     name: "log-level",

@@ -1,15 +1,20 @@
-import { constants, write } from "node:fs";
+import { constants, fstatSync, write } from "node:fs";
 import { open, stat, type FileHandle } from "node:fs/promises";
 import type { LineOutput } from "../../ports/line-output.ts";
+import { standardStream } from "../log/standard-stream.ts";
 
-/** `O_NONBLOCK` matters only if the path is a named pipe. Windows does not have it. */
-const APPEND_FLAGS = constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | constants.O_NONBLOCK;
+/** The last two matter only if the path is a named pipe or a terminal. Windows does not have them. */
+export const APPEND_FLAGS =
+  constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | constants.O_NONBLOCK | constants.O_NOCTTY;
+const STDOUT = 1;
 
-/** Returns standard output. It writes from the thread pool, because a write to a file or a terminal can block. */
+/** Returns standard output. Only a file is written from the thread pool, where a blocked write would prevent the exit. */
 export function standardLineOutput(): LineOutput {
-  // Creating `process.stdout` makes a pipe non-blocking. A thread that is blocked in a write would prevent the exit.
-  const { fd } = process.stdout;
-  return { followRotation: () => Promise.resolve(), write: (bytes) => writeUnlessFull(fd, bytes) };
+  const stream = fstatSync(STDOUT).isFile() ? undefined : standardStream("stdout");
+  return {
+    followRotation: () => Promise.resolve(),
+    write: async (bytes) => stream?.write(bytes) ?? (await writeInPool(STDOUT, bytes)),
+  };
 }
 
 /** Opens a file for appending. A new file is readable only by its owner. Rejects with the system's error. */
@@ -23,7 +28,7 @@ export async function fileLineOutput(path: string): Promise<LineOutput> {
       file = await openForAppending(path);
       await rotated.handle.close();
     },
-    write: (bytes) => writeUnlessFull(file.handle.fd, bytes),
+    write: (bytes) => writeInPool(file.handle.fd, bytes),
   };
 }
 
@@ -33,7 +38,7 @@ async function openForAppending(path: string): Promise<{ handle: FileHandle; dev
   return { handle, dev, ino };
 }
 
-function writeUnlessFull(descriptor: number, bytes: Uint8Array): Promise<number> {
+function writeInPool(descriptor: number, bytes: Uint8Array): Promise<number> {
   return new Promise((resolve, reject) => {
     write(descriptor, bytes, (error, count) => {
       if (!error) resolve(count);

@@ -1,4 +1,8 @@
-import { closeSync, fstatSync, openSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, mkdirSync, openSync, statSync } from "node:fs";
+import { dirname } from "node:path";
+import type { LogOutput } from "../../ports/log-output.ts";
+import { writeUnlessFull } from "../log/write-unless-full.ts";
+import { APPEND_FLAGS } from "./line-outputs.ts";
 import { rotateLogFile, type BackupRules } from "./log-backups.ts";
 
 /** The settings for when a log file is rotated and how its backups are kept. */
@@ -8,11 +12,11 @@ export interface LogFileRotation extends BackupRules {
 }
 
 /**
- * An output file of the logger. Lines are appended synchronously, so the line that explains an exit is not lost. With
- * `rotation`, the file is rotated by size, as etcd does with lumberjack. The existing rotation libraries write from a
- * worker or a stream, and would lose the last lines of a process that exits abruptly.
+ * An output file of the logger, which may also be a named pipe or a device. With `rotation`, a regular file is rotated
+ * by size and its folder is created, as etcd does with lumberjack. The existing rotation libraries write from a worker
+ * or a stream, and would lose the last lines of a process that exits abruptly.
  */
-export class RotatingLogFile {
+export class RotatingLogFile implements LogOutput {
   readonly #path: string;
   readonly #rotation: LogFileRotation | undefined;
   /**
@@ -21,8 +25,7 @@ export class RotatingLogFile {
    */
   #descriptor: number | undefined;
   #bytes = 0;
-  /** Whether the last line was written only partially. */
-  #hasPartialLine = false;
+  #maxBytes = Infinity;
 
   /** Opens the file for appending. Throws the system's error if the file is not writable. */
   constructor(path: string, rotation?: LogFileRotation) {
@@ -31,16 +34,12 @@ export class RotatingLogFile {
     this.#open();
   }
 
-  /**
-   * Appends a line, which must include its newline. If the disk is full, the line is dropped and the process keeps
-   * running, as in etcd.
-   */
-  write(line: string): void {
-    try {
-      this.#append(Buffer.from(this.#hasPartialLine ? `\n${line}` : line));
-    } catch {
-      // The disk may have space again for the next line.
-    }
+  write(bytes: Uint8Array): number {
+    if (this.#bytes > 0 && this.#bytes + bytes.length > this.#maxBytes) this.#rotate();
+    const descriptor = this.#descriptor ?? this.#open();
+    const count = descriptor === undefined ? 0 : writeUnlessFull(descriptor, bytes);
+    this.#bytes += count;
+    return count;
   }
 
   close(): void {
@@ -50,28 +49,25 @@ export class RotatingLogFile {
     if (descriptor !== undefined) closeSync(descriptor);
   }
 
-  #open(): number {
-    const descriptor = openSync(this.#path, "a", 0o600);
-    this.#descriptor = descriptor;
-    this.#bytes = fstatSync(descriptor).size;
-    return descriptor;
-  }
-
-  #append(bytes: Uint8Array): void {
-    const { maxBytes } = this.#rotation ?? { maxBytes: Infinity };
-    if (this.#bytes > 0 && this.#bytes + bytes.length > maxBytes) this.#rotate();
-    const descriptor = this.#descriptor ?? this.#open();
-    for (let written = 0; written < bytes.length;) {
-      const count = writeSync(descriptor, bytes, written);
-      written += count;
-      this.#bytes += count;
-      this.#hasPartialLine = written < bytes.length;
+  /** Returns undefined for a named pipe that has no reader yet. */
+  #open(): number | undefined {
+    if (this.#rotation) mkdirSync(dirname(this.#path), { recursive: true, mode: 0o755 });
+    try {
+      this.#descriptor = openSync(this.#path, APPEND_FLAGS, 0o600);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === "ENXIO" && statSync(this.#path).isFIFO()) return undefined;
+      throw error;
     }
+    const stats = fstatSync(this.#descriptor);
+    this.#bytes = stats.size;
+    this.#maxBytes = this.#rotation && stats.isFile() ? this.#rotation.maxBytes : Infinity;
+    return this.#descriptor;
   }
 
   #rotate(): void {
     this.close();
-    if (this.#rotation) rotateLogFile(this.#path, this.#rotation, new Date());
-    this.#open();
+    // Someone may have removed the file or its folder.
+    if (this.#rotation && statSync(this.#path, { throwIfNoEntry: false }))
+      rotateLogFile(this.#path, this.#rotation, new Date());
   }
 }

@@ -49,11 +49,11 @@ test("a full pipe drops the lines beyond the queue, and the stream reports them 
   for (let n = 0; n < count; n++) writer.write(line);
   await advance(500);
   expect(writer.droppedLines).toBeGreaterThan(0);
-  expect(logged).toEqual([]);
+  expect(logged).toEqual([expect.stringContaining("lines are dropped")]);
   output.capacity = Infinity;
   await advance(500);
   expect(output.text === `${line.repeat(count - writer.droppedLines)}dropped ${writer.droppedLines}\n`).toBe(true);
-  expect([writer.lines, logged.length]).toEqual([count, 1]);
+  expect([writer.lines, logged.length]).toEqual([count, 2]);
 });
 
 test("a full disk drops the unwritten lines, logs one error, and ends the cut line before the next one", async () => {

@@ -115,7 +115,7 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "systemd",
     "The manual's units under systemd, and conversion as root",
     ["root", "etcd", "systemd"],
-    testFiles("test/package/systemd", "test/package/conversion-as-root"),
+    testFiles("test/package/systemd", "test/package/journal", "test/package/conversion-as-root"),
   ),
   step(
     "hosts",

@@ -8,6 +8,11 @@ test.each([
   ["--log-outputs default", ["stderr"]],
   ["--log-outputs stdout,stderr,stdout", ["stdout", "stderr"]],
   ["--log-outputs /var/log/etcd.log,stderr", ["/var/log/etcd.log", "stderr"]],
+  ["--log-outputs systemd/journal", ["systemd/journal"]],
+  ["--log-outputs systemd/journal --enable-log-rotation", ["systemd/journal"]],
+  ["--log-outputs stdout,stderr --enable-log-rotation", ["stdout", "stderr"]],
+  ["--log-outputs file:///a%20b,FILE://localhost/c,file:/d,/d", ["/a b", "/c", "/d"]],
+  ["--log-outputs /a%20b?c,12:00.log", ["/a%20b?c", "12:00.log"]],
 ])('resolves the log outputs for "%s"', (line, outputs) => {
   expect(loadValid(line).logOutputs).toEqual(outputs);
 });
@@ -43,7 +48,11 @@ const SINGLE_FILE_ERROR = "--log-outputs requires a single file path when --log-
 test.each([
   ["--log-format xml", "unknown log format: xml, supported values json, console"],
   ["--log-outputs default,/a", 'multi logoutput for "default" is not supported yet'],
-  ["--log-outputs systemd/journal", /systemd\/journal is not supported: use "stderr"/],
+  ["--log-outputs systemd/journal,stderr", /^running with systemd\/journal but other/],
+  ...["file://var/log/a", "file:a", "file:///a?b", "file:///a#b", "file:///a%", "tcp://a:1"].map((url) => [
+    `--log-outputs ${url}`,
+    /^invalid URL ".*" in --log-outputs: use a path/,
+  ]),
   ["--audit-log-file /a", /^--audit-log-file would stay empty .* --policy-file$/],
   ["--enable-log-rotation", SINGLE_FILE_ERROR],
   ["--log-outputs /a,/b --enable-log-rotation", SINGLE_FILE_ERROR],

@@ -1,4 +1,4 @@
-import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
@@ -10,12 +10,12 @@ import { waitUntil } from "../../../support/time/wait-until.ts";
 const KEEP_ALL = { maxAgeDays: 0, maxBackups: 0, isLocalTime: false, isCompressed: false };
 const ROTATED_FILE_NAME = /^etcd-\d{4}-\d{2}-\d{2}T\d{2}-\d{2}-\d{2}\.\d{3}\.log$/;
 
-function open(path: string, rotation?: ConstructorParameters<typeof RotatingLogFile>[1]): RotatingLogFile {
+function open(path: string, rotation?: ConstructorParameters<typeof RotatingLogFile>[1]) {
   const file = new RotatingLogFile(path, rotation);
   onTestFinished(() => {
     file.close();
   });
-  return file;
+  return { write: (line: string) => file.write(Buffer.from(line)) };
 }
 
 test("appends lines to an existing file", () => {
@@ -25,23 +25,33 @@ test("appends lines to an existing file", () => {
   expect(readFileSync(path, "utf8")).toBe("before\nafter\n");
 });
 
-test("fails if the file's folder does not exist", () => {
+test("without rotation, fails if the file's folder does not exist", () => {
   expect(() => new RotatingLogFile(join(tempFolder(), "no/etcd.log"))).toThrow("ENOENT");
 });
 
-test("resumes logging once a deleted folder is re-created, and writes to no other file in the meantime", () => {
+test("with rotation, creates the folder, also after it was deleted", () => {
+  const folder = join(tempFolder(), "new");
+  const path = join(folder, "log/etcd.log");
+  const file = open(path, { ...KEEP_ALL, maxBytes: 10 });
+  file.write("12345678\n");
+  rmSync(folder, { recursive: true });
+  file.write("after\n");
+  expect(readFileSync(path, "utf8")).toBe("after\n");
+});
+
+test("writes to no other file while its own cannot be opened", () => {
   const folder = tempFolder();
   const path = join(folder, "log/etcd.log");
-  mkdirSync(join(folder, "log"));
   const file = open(path, { ...KEEP_ALL, maxBytes: 10 });
   file.write("12345678\n");
   rmSync(join(folder, "log"), { recursive: true });
-  file.write("lost\n");
+  writeFileSync(join(folder, "log"), "");
+  expect(() => file.write("refused\n")).toThrow(/ENOTDIR|EEXIST/);
   // This file gets the descriptor number that the log file had.
   const other = openSync(join(folder, "other"), "a");
   onTestFinished(() => closeSync(other));
-  file.write("lost\n");
-  mkdirSync(join(folder, "log"));
+  expect(() => file.write("refused\n")).toThrow("EEXIST");
+  rmSync(join(folder, "log"));
   file.write("after\n");
   expect(readFileSync(join(folder, "other"), "utf8")).toBe("");
   expect(readFileSync(path, "utf8")).toBe("after\n");
