@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import { scrapeResponse } from "../../server/observability/scrape-response.ts";
 import type { Registry } from "./registry.ts";
 
 /** A named health check. `check` returns the reason for a failure, or undefined if it passes. */
@@ -95,8 +96,8 @@ function route(routes: Routes, request: IncomingMessage, response: ServerRespons
 }
 
 async function scrape(registry: Registry, response: ServerResponse): Promise<void> {
-  const { contentType, text } = await registry.text();
-  response.writeHead(200, { "Content-Type": contentType }).end(text);
+  const { headers, body } = await scrapeResponse(await registry.text(), response.req.headers);
+  response.writeHead(200, headers).end(body);
 }
 
 /** Runs the checks and responds with one line for each, in the format of Kubernetes' own components. */

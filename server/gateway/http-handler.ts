@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/admin/health-checks.ts";
+import { scrapeResponse, type MetricsText } from "../observability/scrape-response.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import type { HttpHandler } from "./access-control.ts";
 
@@ -25,7 +26,7 @@ export interface ProbeSources {
   /** An additional check of all three probes, which only a member with I/O threads has. */
   readonly checkThreads?: (() => Promise<CheckResult>) | undefined;
   /** The Prometheus text and its content type. */
-  readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
+  readonly metrics: () => Promise<MetricsText>;
 }
 
 /** The data sources for the plain HTTP endpoints on the client port. */
@@ -67,11 +68,11 @@ async function route(sources: Sources, request: IncomingMessage, response: Serve
     case "metrics": {
       if (!sources.metrics) return notFound(response);
       if (!requireGet(request, response)) return;
-      const { contentType, text } = await sources.metrics();
+      const { headers, body } = await scrapeResponse(await sources.metrics(), request.headers);
       // Concurrent scrapes all receive the result at the same time, so spread their responses over event-loop
       // iterations.
       await requestWork.next();
-      send(response, 200, contentType, text);
+      response.writeHead(200, headers).end(body);
       return;
     }
     case "debug": {

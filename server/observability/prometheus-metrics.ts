@@ -5,6 +5,7 @@ import { collectGoMetrics } from "./go-metrics.ts";
 import { collectProcessMetrics } from "./process-metrics.ts";
 import { histogramSamples, registerCallbackMetric, toSamples } from "./callback-metric.ts";
 import { ScrapeCounts } from "./scrape-counts.ts";
+import type { MetricsText } from "./scrape-response.ts";
 import { sharedWork } from "./shared-work.ts";
 
 const FILE_DESCRIPTOR_METRICS = [
@@ -17,7 +18,7 @@ const SLICE_MS = 2;
 
 /** Metrics that can be scraped as Prometheus text. */
 export interface ScrapableMetrics extends Metrics {
-  text(): Promise<{ readonly contentType: string; readonly text: string }>;
+  text(): Promise<MetricsText>;
 }
 
 /** Creates the metrics registry of this process, with the process_*, nodejs_* and go_* metrics. */

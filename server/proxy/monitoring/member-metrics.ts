@@ -1,8 +1,8 @@
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { isEncrypted } from "../../client/grpc-target.ts";
+import type { MetricsText } from "../../observability/scrape-response.ts";
 import type { UpstreamTls } from "../upstream/upstream-channel.ts";
-import type { MetricsText } from "./proxy-http.ts";
 
 /** How long a member may take to respond. */
 const TIMEOUT_MS = 10_000;

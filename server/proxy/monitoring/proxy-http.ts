@@ -1,12 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { scrapeResponse, type MetricsText } from "../../observability/scrape-response.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Health } from "./proxy-health.ts";
-
-/** Metrics in the Prometheus text format, and their content type. */
-export interface MetricsText {
-  readonly contentType: string;
-  readonly text: string;
-}
 
 /** The data sources for a proxy's plain HTTP endpoints. */
 export interface ProxyHttpSources {
@@ -44,9 +39,9 @@ async function route(sources: ProxyHttpSources, request: IncomingMessage, respon
       await serveHealth(sources, sources.proxyHealth, request, response);
       return;
     case "/metrics":
-      return serveMetrics(await sources.memberMetrics(), response);
+      return serveMetrics(await sources.memberMetrics(), request, response);
     case "/proxy/metrics":
-      return serveMetrics(await sources.proxyMetrics(), response);
+      return serveMetrics(await sources.proxyMetrics(), request, response);
     default:
       send(response, 404, TEXT_CONTENT_TYPE, "404 page not found\n");
   }
@@ -70,8 +65,9 @@ async function serveHealth(
   send(response, 503, TEXT_CONTENT_TYPE, `${output}\n`);
 }
 
-function serveMetrics({ contentType, text }: MetricsText, response: ServerResponse): void {
-  send(response, 200, contentType, text);
+async function serveMetrics(metrics: MetricsText, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const { headers, body } = await scrapeResponse(metrics, request.headers);
+  response.writeHead(200, headers).end(body);
 }
 
 function send(response: ServerResponse, code: number, contentType: string, body: string): void {

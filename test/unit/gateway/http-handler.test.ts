@@ -7,12 +7,15 @@ async function get(path: string, sources: Partial<HttpSources>, method = "GET"):
   let status = 0;
   const response = {
     setHeader: () => undefined,
-    writeHead: (code: number) => (status = code),
+    writeHead: (code: number) => {
+      status = code;
+      return response;
+    },
     end: (body: string) => {
       result.resolve([status, body]);
     },
   } as unknown as ServerResponse;
-  void httpHandler(sources as HttpSources)({ url: path, method } as IncomingMessage, response);
+  void httpHandler(sources as HttpSources)({ url: path, method, headers: {} } as IncomingMessage, response);
   return result.promise;
 }
 

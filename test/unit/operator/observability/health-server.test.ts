@@ -77,3 +77,10 @@ test("names the flag in the error for an address that is in use", async () => {
     `cannot listen on --health-addr 127.0.0.1:${port}`,
   );
 });
+
+test("compresses the metrics for a scraper that accepts gzip", async () => {
+  const [metrics] = await serve({});
+  const response = await fetch(`${metrics!}/metrics`, { headers: { "Accept-Encoding": "gzip" } });
+  expect(response.headers.get("content-encoding")).toBe("gzip");
+  expect(await response.text()).toContain("seen_total 2");
+});
