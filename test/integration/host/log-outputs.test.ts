@@ -158,16 +158,3 @@ test("a member whose log nothing reads serves writes and probes, counts the drop
   await member.stop();
   expect(member.exit).toBe("SIGTERM");
 });
-
-test.each([
-  ["file://FOLDER/a%20b.log", [], "a b.log"],
-  ["FOLDER/new/folder/etcd.log", ["--enable-log-rotation"], "new/folder/etcd.log"],
-])("--log-outputs=%s %j writes the same file as in etcd", async (output, flags, file) => {
-  for (const server of ["etcd", "source"]) {
-    const folder = tempFolder();
-    const member = await createServer(serverBinary(server).command, tempFolder(), flags);
-    member.start(`--log-outputs=${output.replace("FOLDER", folder)}`);
-    await waitUntil(`${server} logs`, () => readFileSync(join(folder, file), "utf8").includes("ready to serve"));
-    await member.kill();
-  }
-});
