@@ -1,7 +1,8 @@
 import type { DestinationStream } from "pino";
+import { Fifo } from "../base/fifo.ts";
 import type { LogOutput } from "../ports/log-output.ts";
 import type { Logger } from "../ports/logger.ts";
-import { after, type RunningTimer } from "../timers/after.ts";
+import { after } from "../timers/after.ts";
 
 /** The most characters that wait for one output. Beyond them, the older half is dropped. */
 export const MAX_QUEUED_LOG_LENGTH = 1024 * 1024;
@@ -28,12 +29,12 @@ let droppedLines = 0;
 export class LogQueue {
   readonly #output: LogOutput;
   readonly #createLogger: LoggerFactory;
-  readonly #lines: string[] = [];
+  readonly #lines = new Fifo<{ readonly line: string }>();
   #queuedLength = 0;
   /** The rest of the line that is being written. */
   #rest: Uint8Array | undefined;
   #unreportedLines = 0;
-  #retry: RunningTimer | undefined;
+  #isRetryScheduled = false;
   #retryDelayMs = 1;
 
   constructor(output: LogOutput, createLogger: LoggerFactory) {
@@ -45,7 +46,7 @@ export class LogQueue {
   /** Writes or queues a line, which must end with a newline. */
   write(line: string): void {
     if (this.#queuedLength > MAX_QUEUED_LOG_LENGTH) this.#dropOlderHalf();
-    this.#lines.push(line);
+    this.#lines.push({ line });
     this.#queuedLength += line.length;
     this.drain();
   }
@@ -76,7 +77,7 @@ export class LogQueue {
   }
 
   #takeLine(): Uint8Array | undefined {
-    const line = this.#unreportedLines > 0 ? this.#takeReport() : this.#shift();
+    const line = this.#unreportedLines > 0 ? this.#takeReport() : this.#takeOldest();
     return line === undefined ? undefined : Buffer.from(line);
   }
 
@@ -88,15 +89,15 @@ export class LogQueue {
     return report;
   }
 
-  #shift(): string | undefined {
-    const line = this.#lines.shift();
+  #takeOldest(): string | undefined {
+    const line = this.#lines.take()?.line;
     this.#queuedLength -= line?.length ?? 0;
     return line;
   }
 
   #dropOlderHalf(): void {
     while (this.#queuedLength > MAX_QUEUED_LOG_LENGTH / 2) {
-      this.#shift();
+      this.#takeOldest();
       this.#unreportedLines++;
       droppedLines++;
     }
@@ -104,12 +105,14 @@ export class LogQueue {
 
   #retryLater(): void {
     waiting.add(this);
+    if (this.#isRetryScheduled) return;
+    this.#isRetryScheduled = true;
     const retry = (): void => {
-      this.#retry = undefined;
+      this.#isRetryScheduled = false;
       this.#retryDelayMs = Math.min(2 * this.#retryDelayMs, MAX_RETRY_DELAY_MS);
       this.drain();
     };
-    this.#retry ??= after(this.#retryDelayMs, retry, { keepsAlive: false });
+    after(this.#retryDelayMs, retry, { keepsAlive: false });
   }
 }
 
