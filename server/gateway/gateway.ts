@@ -50,7 +50,7 @@ export class Gateway {
     if (request.method !== "POST") return sendStatus(response, WRONG_METHOD, 501);
     const memory = this.#openAccount(request);
     // Only a response over HTTP/2 has flow control of its own.
-    if ("blockedBytes" in response) memory.output = response as ServerResponse & OutgoingStream;
+    if ("blockedAt" in response) memory.output = response as ServerResponse & OutgoingStream;
     const call = new GatewayCall(request.headers, request.socket, memory);
     const discardBody = (): void => this.#discardRemainingBody(request);
     response.once("close", () => {

@@ -99,8 +99,8 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer, Outgoin
     return this.caller;
   }
 
-  get blockedBytes(): number {
-    return this.stream.blockedBytes;
+  get blockedAt(): number | undefined {
+    return this.stream.blockedAt;
   }
 
   onFinished(run: () => void): void {

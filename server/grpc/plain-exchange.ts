@@ -164,8 +164,8 @@ class PlainResponse extends Writable implements OutgoingStream {
     this.#hasNoBody = hasNoBody;
   }
 
-  get blockedBytes(): number {
-    return this.#stream.blockedBytes;
+  get blockedAt(): number | undefined {
+    return this.#stream.blockedAt;
   }
 
   abort(): void {

@@ -172,6 +172,7 @@ export class DataSender<Owner> {
     this.frameCount++;
     this.window -= bytes.length;
     stream.sendWindow -= bytes.length;
+    stream.sentBytes += bytes.length;
     this.#output.data(stream.id, bytes);
   }
 

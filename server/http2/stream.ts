@@ -29,12 +29,13 @@ export class Stream<Owner> {
   queueMemoryBytes = 0;
   /** The number of bytes of the first queued part that have already been sent. */
   firstPartOffset = 0;
+  sentBytes = 0;
   /** The trailers to send after the queued data, or undefined if none are pending. */
   trailers: readonly HeaderField[] | undefined;
 
-  /** The unsent bytes, if the stream's own window holds them back. Otherwise 0. */
-  get blockedBytes(): number {
-    return this.sendWindow > 0 ? 0 : this.queuedBytes;
+  /** The bytes sent so far, if the stream's own window holds further ones back. */
+  get blockedAt(): number | undefined {
+    return this.sendWindow > 0 || this.queuedBytes === 0 ? undefined : this.sentBytes;
   }
 
   constructor(id: number, sendWindow: number, receiveWindow: number) {

@@ -12,7 +12,10 @@ interface Method {
   readonly name: string;
 }
 
-/** The largest response of each method so far. Outside the KV service, the size of the next is known only once it is encoded. */
+/** These services reserve their responses before they build them. */
+const RESERVING_SERVICES: ReadonlySet<string> = new Set(["etcdserverpb.KV", "etcdserverpb.Lease"]);
+
+/** The largest response of each method so far. In the other services, the size of the next is known only once it is encoded. */
 const largestResponses = new WeakMap<Method, number>();
 
 /** If such a call timed out while its response waited for memory, its client would hold a lock without knowing it. */
@@ -140,7 +143,7 @@ export class CallAccount {
   /** Reserves memory before a unary response is encoded, unless its service has done so. */
   reserveForEncoding(method: Method): Promise<void> | undefined {
     const bytes = largestResponses.get(method);
-    return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || method.service === "etcdserverpb.KV"
+    return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || RESERVING_SERVICES.has(method.service)
       ? undefined
       : this.response.grow(bytes);
   }

@@ -21,7 +21,7 @@ export interface MemoryEvents {
 
 interface UnreadStream {
   readonly reservation: Holder;
-  /** Its unsent bytes when its client last read it, and the polls since then. */
+  /** Its sent bytes when its client last read it, and the polls since then. */
   readonly bytes: number;
   polls: number;
 }
@@ -189,9 +189,9 @@ export class ClientMemory {
   /** Cancels the call that has the overdraft, if its client reads only the other streams of the connection. */
   #cancelUnreadOverdraft(share: Share): void {
     const [reservation, seen] = [share.overdraft, this.#unread.get(share)];
-    const bytes = reservation?.call.output?.blockedBytes ?? 0;
-    if (!reservation || bytes === 0) this.#unread.delete(share);
-    else if (seen?.reservation !== reservation || Math.abs(seen.bytes - bytes) >= MIN_PROGRESS_BYTES)
+    const bytes = reservation?.call.output?.blockedAt;
+    if (!reservation || bytes === undefined) this.#unread.delete(share);
+    else if (seen?.reservation !== reservation || bytes - seen.bytes >= MIN_PROGRESS_BYTES)
       this.#unread.set(share, { reservation, bytes, polls: 0 });
     else if (++seen.polls > STALL_POLLS && share.isContended) reservation.call.output?.abort();
   }

@@ -28,7 +28,7 @@ export interface IncomingRequest {
 
 /** The transport's side of a call whose client may leave it unread, while it reads other calls of the connection. */
 export interface OutgoingStream {
-  /** The unsent bytes, if the stream's own flow control holds them back. Otherwise 0. */
-  readonly blockedBytes: number;
+  /** The bytes sent so far, if the stream's own flow control holds further ones back. */
+  readonly blockedAt: number | undefined;
   abort(): void;
 }

@@ -1,4 +1,9 @@
 import { expect, test, vi } from "vitest";
+import { DataSender } from "../../../server/http2/data-sender.ts";
+import { HeaderEncoder } from "../../../server/http2/header-encoder.ts";
+import { Output } from "../../../server/http2/output.ts";
+import { Stream } from "../../../server/http2/stream.ts";
+import { SHARE_NAMES } from "../../../server/memory/client-memory.ts";
 import { MB, testMemory } from "./test-memory.ts";
 
 const LIMITS = { requestBytes: 100 * MB, responseBytes: 100 * MB, maxInputBytes: 400 * MB };
@@ -51,20 +56,52 @@ test("a stalled client that has the overdraft is closed when another host waits 
 });
 
 test.each([
-  [0, true],
-  [2000, false],
+  ["nothing", 0, 1, true],
+  ["2 KB a second", 500, 1, false],
+  ["one message of equal size after the other", MB, 100, false],
 ])(
-  "a stream with the overdraft that takes %i bytes per second on a busy connection is canceled: %s",
-  async (rate, isCanceled) => {
+  "a stream with the overdraft on a busy connection, whose client takes %s",
+  async (_, bytesPerPoll, messageCount, isCanceled) => {
     const { connect, pass } = testMemory(LIMITS);
     const client = connect("a", MB);
     const [holder, other] = [client.call(), connect("b").call()];
-    holder.output = { blockedBytes: 150 * MB, abort: () => holder.close() };
+    const output = new Output();
+    let unsentMessages = messageCount;
+    const sendNext = () => unsentMessages-- > 0 && sender.send(stream, new Uint8Array(MB));
+    const sender = new DataSender(output, new HeaderEncoder(), { onSent: sendNext, onEnd: () => undefined });
+    const stream = (holder.output = Object.assign(new Stream(1, 0, 0), { abort: () => holder.close() }));
+    sender.window = Infinity;
+    sendNext();
     for (const call of [holder, other]) void call.reserveResponse(150 * MB);
-    await pass(10_000, () => (holder.output.blockedBytes -= rate / 4));
+    await pass(10_000, () => {
+      sender.adjustWindow(stream, bytesPerPoll);
+      do sender.pump();
+      while (output.take().length > 0);
+    });
     expect([holder.isClosed, client.isClosed]).toEqual([isCanceled, false]);
   },
 );
+
+test("a paused stream keeps the overdraft as long as no call waits", async () => {
+  const { connect, pass } = testMemory(LIMITS);
+  const holder = connect("a", MB).call();
+  holder.output = { blockedAt: 0, abort: () => holder.close() };
+  void holder.reserveResponse(150 * MB);
+  await pass(10_000);
+  expect(holder.isClosed).toBe(false);
+});
+
+test("a finished call leaves nothing in its open connection's account", () => {
+  const { memory, connect } = testMemory({ ...LIMITS, eventBytes: 100 * MB });
+  const call = connect().call();
+  call.charge(MB);
+  call.chargeStanding(MB);
+  for (const reservation of [call.request, call.events, call.response]) void reservation.grow(MB);
+  const held = () => [memory.inputBytes, memory.standingBytes, ...SHARE_NAMES.map((name) => memory[name].heldBytes)];
+  expect(held()).not.toContain(0);
+  call.close();
+  expect(held()).toEqual([0, 0, 0, 0, 0]);
+});
 
 test("slow readers do not starve a response for which they leave no room", () => {
   const { connect } = testMemory(LIMITS);
@@ -121,7 +158,8 @@ test("tiny responses that outgrow all room close the clients that have not read 
 
 test.each([
   ["v3lockpb.Lock", "Lock", MB, false],
-  ["etcdserverpb.Lease", "LeaseGrant", 30, false],
+  ["etcdserverpb.Cluster", "MemberList", 30, false],
+  ["etcdserverpb.Lease", "LeaseTimeToLive", MB, false],
   ["etcdserverpb.KV", "Put", MB, false],
   ["etcdserverpb.Auth", "RoleGet", MB, true],
 ])(
