@@ -124,9 +124,11 @@ export class Share {
     return fitsThreshold(this.capacityBytes - this.usedBytes, ownBytes, bytes);
   }
 
-  mayOverdraw({ call }: Holder, bytes: number): boolean {
+  mayOverdraw({ call, bytes: heldBytes }: Holder, bytes: number): boolean {
     if (this.overdraft || this.unreservedBytes > this.capacityBytes) return false;
-    return call.connection.unsentBytes < MAX_BACKLOG_BYTES || bytes > this.capacityBytes / 4;
+    const quarter = this.capacityBytes / 4;
+    // Work that has begun must be able to finish beside a stream that its client has paused.
+    return call.connection.unsentBytes < Math.max(MAX_BACKLOG_BYTES, heldBytes > 0 ? quarter : 0) || bytes > quarter;
   }
 
   /** Checks whether a claim waits in this lane. */

@@ -1,7 +1,7 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { SMALL_BYTES } from "../../../server/memory/client-limits.ts";
+import { POLL_MS, SMALL_BYTES } from "../../../server/memory/client-limits.ts";
 import { MB, testMemory } from "./test-memory.ts";
 
 const LIMITS = { responseBytes: 60 * MB, maxResponseBytes: 100 * MB };
@@ -86,6 +86,20 @@ test("a connection whose client is behind gets the overdraft only for a response
   expect(memory.responses.overdraft).toBeUndefined();
 });
 
+test("a stream that its client has paused does not deadlock the connection's reads that reserve in steps", async () => {
+  const client = testMemory(LIMITS).connect();
+  client.setBuffered(MB, 0);
+  let finished = 0;
+  const read = async (call) => {
+    for (const bytes of [MB, MB, 12 * MB]) await call.reserveResponse(bytes);
+    call.close();
+    finished++;
+  };
+  for (let count = 0; count < 40; count++) void read(client.call());
+  for (let turn = 0; turn < 100; turn++) await nextIteration();
+  expect(finished).toBe(40);
+});
+
 test("closing a connection frees its overdraft, even before its calls are closed", async () => {
   const { memory, connect } = testMemory(LIMITS);
   const client = connect("a");
@@ -121,4 +135,58 @@ test("calls that reserve a request and then a response in steps all finish, with
       expect([memory.requests.heldBytes, memory.responses.heldBytes]).toEqual([0, 0]);
     }),
   );
+});
+
+test("a connection whose client is behind still gets the overdraft for a response that the share cannot hold", () => {
+  const slow = testMemory(LIMITS).connect();
+  slow.setBuffered(20 * MB, 0);
+  expect(respond(slow, 90 * MB).isGranted).toBe(true);
+});
+
+test("a new call overtakes neither an earlier one of its connection, nor one that waits for the overdraft", async () => {
+  const { connect } = testMemory(LIMITS);
+  const client = connect("a");
+  const [holder, waiter] = flood(client, 2, 90 * MB);
+  const later = respond(client);
+  holder.call.close();
+  const other = respond(connect("b"), 90 * MB);
+  expect([later.isGranted, other.isGranted]).toEqual([false, false]);
+  await nextIteration();
+  await nextIteration();
+  expect([waiter.isGranted, later.isGranted, other.isGranted]).toEqual([true, true, false]);
+});
+
+test.each([
+  ["a response in the share ends", ({ inShare }) => inShare.close()],
+  ["a response in the share begins a long wait", ({ inShare }) => inShare.releaseShares()],
+  ["the overdraft shrinks to a tiny encoded response", ({ huge }) => huge.onEncoded({}, 100)],
+  ["a connection leaves more memory to the share", ({ limits, client }) => grow(limits, client)],
+  ["the data leaves more memory to the share", ({ limits, clock }) => (grow(limits), clock.advance(POLL_MS))],
+])("a waiting response resumes when %s", async (_, makeRoom) => {
+  const limits = { ...LIMITS };
+  const { connect, clock } = testMemory(limits);
+  const client = connect();
+  const [{ call: inShare }, { call: huge }, waiter] = [35, 90, 35].map((size) => respond(client, size * MB));
+  await nextIteration();
+  expect(waiter.isGranted).toBe(false);
+  makeRoom({ inShare, huge, limits, client, clock });
+  await nextIteration();
+  expect(waiter.isGranted).toBe(true);
+});
+
+function grow(limits, connection) {
+  limits.responseBytes *= 2;
+  connection?.chargeStanding(-1);
+}
+
+test("a response gets the overdraft once its connection has sent its backlog", async () => {
+  const { connect, pass } = testMemory(LIMITS);
+  const client = connect("a", MB);
+  client.setBuffered(MB, 0);
+  const responses = flood(client, 31);
+  await pass(POLL_MS);
+  client.setBuffered(0, 0);
+  expect(granted(responses)).toBe(30);
+  await pass(POLL_MS);
+  expect(granted(responses)).toBe(31);
 });
