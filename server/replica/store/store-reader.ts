@@ -1,6 +1,6 @@
 import { DomainError } from "../../base/domain-error.ts";
 import { resolveDeferred, type Deferred } from "../../mvcc/deferred.ts";
-import { SMALL_BYTES } from "../../memory/client-limits.ts";
+import { SMALL_BYTES, TINY_BYTES } from "../../memory/client-limits.ts";
 import type { Fetching, FetchRequest } from "../../mvcc/fetching.ts";
 import type { RevisionKey } from "../../backend/revision.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -70,6 +70,7 @@ export class StoreReader {
 
   /** Reserves memory for a response. Returns undefined if the memory is available immediately, and a promise otherwise. */
   reserveMemory({ consumer }: RequestContext, bytes: number): Promise<void> | undefined {
+    if (bytes <= TINY_BYTES) return undefined;
     const memory = consumer?.memory;
     return memory?.reserveResponse(bytes)?.then(() => {
       if (memory.isClosed) throw new DomainError("canceled");
@@ -107,7 +108,8 @@ export class StoreReader {
     context: RequestContext | undefined,
   ): Promise<T> {
     const { store, machine } = this.#replica;
-    const { compactRevision } = machine.mvcc;
+    // A compaction that is applied but has not begun may be later than this read's write.
+    const { cleanedRevision } = machine.mvcc;
     let unpin = this.#pins.pin();
     const reserve = async (bytes: number): Promise<void> => {
       const wait = context && this.reserveMemory(context, bytes);
@@ -120,8 +122,9 @@ export class StoreReader {
       await wait.finally(() => timer.cancel());
       if (isPinned) return;
       unpin = this.#pins.pin();
-      if (this.#replica.machine !== machine || machine.mvcc.compactRevision !== compactRevision)
-        throw new DomainError("too-many-requests");
+      // Clients take "too many requests" to mean that a write was not applied.
+      if (this.#replica.machine !== machine || machine.mvcc.compactRevision !== cleanedRevision)
+        throw new DomainError("timeout");
     };
     try {
       return await this.#runSteps(work, first, { store, context, reserve });

@@ -110,8 +110,8 @@ test("small reservations cannot add up to more than the largest response", async
 });
 
 /** Starts a read, and lets it run until it waits for the memory that another response holds. */
-async function startWaitingRead() {
-  const [replica, pins] = [{ machine: { mvcc: { compactRevision: 0 } } }, new Pins()];
+async function startWaitingRead(compactRevision = 0) {
+  const [replica, pins] = [{ machine: { mvcc: { compactRevision, cleanedRevision: 0 } } }, new Pins()];
   const { memory, clock, connect } = testMemory({ responseBytes: 1000 });
   const reader = new StoreReader(replica, pins, new WorkQueue(clock, SLICED_WORK), clock, new RecordFetcher(clock));
   const [holder, waiter] = [connect().call(), connect().call()];
@@ -140,14 +140,15 @@ test("after a long wait it lets a compaction pass, and holds it off again when i
 });
 
 test.each([
-  ["a compaction", (replica) => (replica.machine.mvcc.compactRevision = 7)],
-  ["a snapshot", (replica) => (replica.machine = { mvcc: { compactRevision: 0 } })],
-])("a read fails if %s may have deleted its records during a long wait for memory", async (_, change) => {
-  const { replica, pins, clock, read, freeMemory } = await startWaitingRead();
+  ["a compaction", 0, (replica) => (replica.machine.mvcc.compactRevision = 7)],
+  ["a compaction that was applied together with its write", 7, (replica) => (replica.machine.mvcc.cleanedRevision = 7)],
+  ["a snapshot", 0, (replica) => (replica.machine = { mvcc: { compactRevision: 0 } })],
+])("a read times out if %s may have deleted its records during a long wait for memory", async (_, revision, change) => {
+  const { replica, pins, clock, read, freeMemory } = await startWaitingRead(revision);
   clock.advance(MAX_PINNED_WAIT_MS);
   change(replica);
   freeMemory();
-  await expect(read).rejects.toMatchObject({ fault: "too-many-requests" });
+  await expect(read).rejects.toMatchObject({ fault: "timeout" });
   expect(pins.count).toBe(0);
 });
 
