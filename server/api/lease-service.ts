@@ -5,6 +5,7 @@ import { DomainError } from "../base/domain-error.ts";
 import type { LeaseId } from "../base/ids.ts";
 import type { Slices } from "../base/slices.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
+import { RECORD_OVERHEAD_BYTES } from "../mvcc/key-version.ts";
 import type { Node } from "../node/node.ts";
 import {
   LeaseTimeToLiveResponseSchema,
@@ -23,6 +24,8 @@ import { write } from "./write.ts";
 
 /** Lease IDs that the server chooses are positive int64 values. */
 const MAX_POSITIVE_INT64 = (1n << 63n) - 1n;
+/** The memory of a lease in the arrays that sort and list it. */
+const LISTED_LEASE_BYTES = 48;
 
 /** etcd's Lease service: grants, revokes, renews and lists leases. */
 export function leaseService(node: Node, access: Access, nextId: () => bigint): Implementation<typeof Lease> {
@@ -53,6 +56,7 @@ export function leaseService(node: Node, access: Access, nextId: () => bigint): 
       const caller = await access.requireCaller(call);
       const { revision } = node.machine.auth;
       if (request.keys) await node.read(checkLeasePermission(node, checkLeaseReadable, caller, request.ID), call);
+      if (request.keys) await node.reserveMemory(call, keyListBytes(node, request.ID));
       const notFoundResponse = { header: headerOf(node), ID: request.ID, TTL: -1n };
       try {
         const { ttl, grantedTtl, keys } = await node.leases.timeToLive(request.ID, request.keys, call);
@@ -68,9 +72,15 @@ export function leaseService(node: Node, access: Access, nextId: () => bigint): 
     async leaseLeases(_request, call) {
       refuseOnLearner(node);
       const caller = await access.requireCaller(call);
+      await node.reserveMemory(call, node.machine.lessor.leaseCount * LISTED_LEASE_BYTES);
       return node.read(listLeases(node, caller), call);
     },
   };
+}
+
+/** Estimates the memory of a lease's keys before they are encoded. A follower goes by its own copy of the lease. */
+function keyListBytes({ machine: { lessor } }: Node, id: LeaseId): number {
+  return lessor.keyCountOf(id) * (RECORD_OVERHEAD_BYTES + lessor.memory.meanKeyLength);
 }
 
 /** Lists all leases. Throws unless the caller may read the keys of every lease. */

@@ -212,6 +212,10 @@ export class Lessor {
     return keys;
   }
 
+  keyCountOf(id: LeaseId): number {
+    return this.#leases.get(id)?.keys?.size ?? 0;
+  }
+
   /**
    * Runs `check` on a lease's keys, and propagates its error. A key that passes is checked only once per `cacheKey`
    * (see `LeasePermissionCache`).

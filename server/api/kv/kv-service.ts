@@ -1,6 +1,7 @@
 import { checkDeletionSize, deletesRange } from "../../apply/deletion-size.ts";
 import { checkTxnPermitted } from "../../apply/key-permissions.ts";
 import { isReadOnly } from "../../apply/txn.ts";
+import { readsRange, txnPlanBytes } from "../../apply/txn-plan-bytes.ts";
 import type { Caller } from "../../auth/caller.ts";
 import type { CallAccount } from "../../memory/call-account.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
@@ -68,7 +69,7 @@ export function kvService(
       refuseOnLearner(node);
       checkDeleteRange(request);
       const checked = deletesRange(request)
-        ? await checkDeletionFits(node, access, call, { case: "requestDeleteRange", value: request })
+        ? await prepareMemory(node, access, call, { case: "requestDeleteRange", value: request })
         : call;
       return write<DeleteRangeResponse>(node, access, checked, { deleteRange: request });
     },
@@ -78,9 +79,10 @@ export function kvService(
       if (check) await check;
       if (isReadOnly(request))
         return withLatencyMetric(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
-      const checked = deletesRange(request)
-        ? await checkDeletionFits(node, access, call, { case: "requestTxn", value: request })
-        : call;
+      const checked =
+        deletesRange(request) || readsRange(request)
+          ? await prepareMemory(node, access, call, { case: "requestTxn", value: request })
+          : call;
       return grow<TxnResponse>(checked, { txn: request });
     },
     async compact(request, context) {
@@ -95,10 +97,11 @@ export function kvService(
 }
 
 /**
- * Rejects a deletion that needs more memory than the member has free. That error reveals the number of keys, so a
- * caller without permission for the request gets a permission error instead. Returns the context for the write.
+ * Reserves the plans of a write's ranges, and rejects a deletion that needs more memory than the member has free. The
+ * errors reveal the number of keys, so a caller without permission for the request gets a permission error instead.
+ * Returns the context for the write.
  */
-async function checkDeletionFits(
+async function prepareMemory(
   node: Node,
   access: Access,
   context: CallContext,
@@ -107,6 +110,10 @@ async function checkDeletionFits(
   const call = access.shareChecks(context);
   const caller = access.isEnabled ? await access.requireCaller(call) : undefined;
   try {
+    if (operation.case === "requestTxn") {
+      const planBytes = await node.read(txnPlanBytes(node.machine.mvcc.index, operation.value), call);
+      await node.reserveMemory(call, planBytes);
+    }
     await node.read(checkDeletionSize(node.machine, operation.value), call);
     return call;
   } catch (error) {

@@ -112,6 +112,12 @@ export const LOADS = {
     run: ({ connection, data, turn }) =>
       connection.call(KV.method.txn, { success: [put({ key: Buffer.from("other") }), range(data.span(turn, 3))] }),
   },
+  "writes that list": {
+    run: ({ connection }) =>
+      connection.call(KV.method.txn, {
+        success: [put({ key: Buffer.from("other") }), range({ ...ALL_KEYS, keysOnly: true })],
+      }),
+  },
   "deletions with previous values": {
     maxWorkers: 100,
     async run({ connection, data, turn }) {
