@@ -1,4 +1,4 @@
-import { Counter, Gauge, Histogram, Registry as PrometheusRegistry } from "prom-client";
+import { Counter, Gauge, Histogram, Registry as PrometheusRegistry } from "@prometheus-io/client";
 import { observeEventLoopDelay } from "../../server/observability/event-loop-delay.ts";
 import { collectProcessMetrics } from "../../server/observability/process-metrics.ts";
 import { registerCallbackMetric, toSamples } from "../../server/observability/callback-metric.ts";
@@ -55,7 +55,13 @@ export class Registry {
       gauge.reset();
       for (const { labels, value } of read()) gauge.set(labels, value);
     };
-    const gauge: Gauge = new Gauge({ name, help, labelNames: [...labelNames], registers: this.#registers, collect });
+    const gauge: Gauge<string> = new Gauge({
+      name,
+      help,
+      labelNames: [...labelNames],
+      registers: this.#registers,
+      collect,
+    });
   }
 
   /** Registers a histogram with these bucket bounds. */

@@ -1,4 +1,4 @@
-import type { Metric, Registry } from "prom-client";
+import type { Metric, Registry } from "@prometheus-io/client";
 import type { Distribution } from "../base/distribution.ts";
 import type { LabeledDistribution, LabeledValue } from "../ports/metrics.ts";
 

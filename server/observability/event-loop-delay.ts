@@ -9,7 +9,7 @@ const SAMPLE_INTERVAL_MS = 5;
 const TAIL_FRACTION = 0.001;
 const NANOSECONDS_PER_SECOND = 1e9;
 
-/** The metrics `nodejs_eventloop_lag_*_seconds`, which Node dashboards expect under prom-client's names. */
+/** The metrics `nodejs_eventloop_lag_*_seconds`, which Node dashboards expect under these names. */
 const LAG_STATISTICS: Readonly<
   Record<string, { readonly help: string; readonly read: (delays: Histogram) => number }>
 > = {

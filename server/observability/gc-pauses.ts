@@ -1,5 +1,5 @@
 import { createHistogram, PerformanceObserver, type RecordableHistogram } from "node:perf_hooks";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import { registerCallbackMetric, type Sample } from "./callback-metric.ts";
 
 const METRIC_NAME = "go_gc_duration_seconds";
@@ -11,7 +11,7 @@ const NANOSECONDS_PER_SECOND = 1e9;
 
 /**
  * Tracks V8's garbage collection pauses in the format of Go's GC summary. It uses Node's histograms instead of
- * prom-client's summaries, which keep a t-digest. Updating that digest takes longer than a short pause itself, and
+ * the library's summaries, which keep a t-digest. Updating that digest takes longer than a short pause itself, and
  * reading it takes milliseconds per scrape.
  */
 export class GcPauses {

@@ -1,6 +1,6 @@
 import { availableParallelism } from "node:os";
 import { getHeapStatistics } from "node:v8";
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import { collectGcPauses } from "./gc-pauses.ts";
 import { registerCallbackMetric } from "./callback-metric.ts";
 import { processMemory, type ProcessMemory } from "./process-memory.ts";

@@ -1,5 +1,5 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import type { Metrics } from "../ports/metrics.ts";
 import { collectGoMetrics } from "./go-metrics.ts";
 import { collectProcessMetrics } from "./process-metrics.ts";

@@ -1,4 +1,4 @@
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import { registerCallbackMetric } from "./callback-metric.ts";
 
 /** Counts scrapes like Go's promhttp handler. */

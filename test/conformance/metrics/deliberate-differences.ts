@@ -10,9 +10,9 @@ export const ETCD_ONLY: Readonly<Record<string, string>> = {
 export const KVORUM_ONLY: Readonly<Record<string, string>> = {
   "kvorum_*": "specific to Kvorum",
   "nodejs_*": "the standard metrics of the Node runtime",
-  process_cpu_user_seconds_total: "prom-client exposes both components of process_cpu_seconds_total",
-  process_cpu_system_seconds_total: "prom-client exposes both components of process_cpu_seconds_total",
-  process_heap_bytes: "added by prom-client",
+  process_cpu_user_seconds_total: "the metrics library exposes both components of process_cpu_seconds_total",
+  process_cpu_system_seconds_total: "the metrics library exposes both components of process_cpu_seconds_total",
+  process_heap_bytes: "added by the metrics library",
 };
 
 /**
