@@ -43,9 +43,15 @@ export class MemoryPressure {
     const remainingBytes =
       this.#lowestUsedBytes < this.#limitBytes ? this.#limitBytes - this.#lowestUsedBytes : MIN_HEADROOM_BYTES;
     const nextCollectionBytes = this.#lowestUsedBytes + remainingBytes * STEP_SHARE;
-    if (usedBytes <= Math.max(this.#thresholdBytes, nextCollectionBytes)) return false;
+    return usedBytes > Math.max(this.#thresholdBytes, nextCollectionBytes);
+  }
+
+  /**
+   * Records what a collection has left. The next poll comes too late for that: a busy process has refilled the memory by
+   * then, and each collection would start closer to the limit than the last.
+   */
+  onCollected(usedBytes: number): void {
     this.#lowestUsedBytes = usedBytes;
-    return true;
   }
 
   pollMs(usedBytes: number): number {
@@ -63,6 +69,7 @@ export function collectNearLimit(limitBytes: number, gc: NodeJS.GCFunction): voi
       // Only this flavor returns the heap's empty pages to the kernel at once.
       gc({ type: "major", execution: "sync", flavor: "last-resort" });
       if (limitBytes <= MAX_TRIMMED_BYTES) mallocTrim();
+      pressure.onCollected(anonymousBytes() ?? usedBytes);
     }
     after(pressure.pollMs(usedBytes), poll, { keepsAlive: false, isRough: true });
   };

@@ -4,9 +4,13 @@ import { MemoryPressure } from "../../../../server/host/v8/memory-pressure.ts";
 const MIB = 2 ** 20;
 
 /** Returns the memory readings, in MiB, that trigger a garbage collection in a process with the given memory limit. */
-function triggeringReadings(limitMib: number, readingsMib: readonly number[]): number[] {
+function triggeringReadings(limitMib: number, readingsMib: readonly number[], freedMib = 0): number[] {
   const pressure = new MemoryPressure(limitMib * MIB);
-  return readingsMib.filter((mib) => pressure.isDue(mib * MIB));
+  return readingsMib.filter((mib) => {
+    if (!pressure.isDue(mib * MIB)) return false;
+    pressure.onCollected((mib - freedMib) * MIB);
+    return true;
+  });
 }
 
 test("garbage is collected only near the limit", () => {
@@ -20,4 +24,8 @@ test("after a collection that frees nothing, the next one waits until a quarter 
 
 test("the threshold returns to its initial value once memory has been freed", () => {
   expect(triggeringReadings(256, [240, 130, 205])).toEqual([240, 205]);
+});
+
+test("the threshold stays if the memory is refilled between a collection and the next poll", () => {
+  expect(triggeringReadings(256, [206, 202, 210, 205], 30)).toEqual([206, 202, 210, 205]);
 });
