@@ -1,4 +1,5 @@
 import { InvalidArgumentError, type Command } from "commander";
+import { standardTextLog } from "../../server/cli/io/standard-log.ts";
 import type { ArchiveFlags } from "../backup/archive/archive-command.ts";
 import type { ArchiveVerifyFlags } from "../backup/archive/archive-verify-command.ts";
 import { durationMs } from "../types/schema/duration.ts";
@@ -12,7 +13,7 @@ type ParsedFlags = Omit<ArchiveFlags, "periodMs" | "retentionMs"> & { readonly p
  * Adds `kvorum-operator archive`, which runs the archiver of a backup schedule. The archiver continuously uploads every
  * change of a cluster to a backup store.
  */
-export function addArchiveCommand(program: Command, { out }: Terminal): void {
+export function addArchiveCommand(program: Command): void {
   const command = program.command("archive").description("write every change of a cluster to a store, until SIGTERM");
   addTimelineFlags(command)
     .requiredOption("--endpoint <urls>", "comma-separated client URLs of the cluster")
@@ -22,6 +23,7 @@ export function addArchiveCommand(program: Command, { out }: Terminal): void {
     .option("--port <port>", "port on which the archiver reports its state", Number, PORTS.metrics)
     .action(async ({ period: periodMs, keep: retentionMs, ...flags }: ParsedFlags) => {
       const { runArchiver } = await import("../backup/archive/archive-command.ts");
+      const out = standardTextLog("stdout");
       const stop = new AbortController();
       for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => stop.abort());
       await runArchiver(
