@@ -68,6 +68,14 @@ test.each(["gateway", "grpc-proxy"])("etcd %s starts in that unit, on [::] witho
   expect(await run("systemctl start etcd; etcdctl --endpoints 127.0.0.1:23790 put a 1")).toBe("OK");
 });
 
+test("etcdutl restores a copy of the store in that unit", OPTIONS, async () => {
+  const restore = "kvorum etcdutl snapshot restore /var/lib/etcd/copy --skip-hash-check --data-dir /var/lib/etcd/new";
+  const { run } = await installUnit([`ExecStopPost=/usr/local/bin/${restore}`]);
+  await run("systemctl start etcd; etcdctl put a 1; cp -a /var/lib/etcd/member/snap/db /var/lib/etcd/copy");
+  expect(await run("systemctl stop etcd; systemctl show -P Result etcd")).toBe("success");
+  expect(await run("ls /var/lib/etcd/new")).toContain("member");
+});
+
 test.each([
   ["MemoryDenyWriteExecute=yes", "set MemoryDenyWriteExecute=no"],
   ["SystemCallFilter=~capget", "SystemCallFilter"],

@@ -12,6 +12,7 @@ import { openRows } from "./open-rows.ts";
 
 /** The small files that an open store changes in place, apart from the manifest. */
 const CHANGING_FILE = /^(CURRENT|checksums|\d+\.log|damaged-rows\.json)$/;
+const COPY_CHUNK_BYTES = 1024 * 1024;
 
 /**
  * Opens a copy of a closed store in the new folder `to`. The two share the files that never change, as hard links, so
@@ -47,17 +48,18 @@ async function share(path: string, folder: string): Promise<void> {
   await fs.link(path, join(folder, basename(path))).catch(() => copy(path, folder));
 }
 
+/** `copyFile` also calls `fchown`, for which a hardened unit's filter kills the process. */
 async function copy(path: string, folder: string): Promise<void> {
   const target = join(folder, basename(path));
-  await fs
-    .copyFile(path, target, fs.constants.COPYFILE_EXCL | fs.constants.COPYFILE_FICLONE)
-    .catch((error: unknown) => {
-      throw new DiskError("copy", path, error);
-    });
-  const file = await nodeDisk.open(target, "existing");
   try {
-    await file.datasync();
-  } finally {
-    await file.close();
+    await using source = await fs.open(path);
+    const { mode } = await source.stat();
+    await fs.writeFile(target, source.createReadStream({ highWaterMark: COPY_CHUNK_BYTES }), {
+      flag: "wx",
+      mode,
+      flush: true,
+    });
+  } catch (error) {
+    throw new DiskError("copy", path, error);
   }
 }
