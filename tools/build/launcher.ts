@@ -107,7 +107,9 @@ if [ -n "$INVOCATION_ID" ] && [ ! -t 2 ]; then
     0) problem= ;;
     159) problem="SystemCallFilter kills Node.js: allow all of @system-service and @pkey" ;;
     *) problem="Node.js cannot start: raise TasksMax, LimitNPROC, LimitAS, LimitDATA and LimitNOFILE, or remove them"
-       if try_node --jitless; then problem="Node.js cannot compile code: set MemoryDenyWriteExecute=no, and let SELinux allow execmem"; fi ;;
+       if try_node --jitless; then problem="Node.js cannot compile code: set MemoryDenyWriteExecute=no, and let SELinux allow execmem"
+       # The loader names a missing or old library itself.
+       elif ! try_node --version; then problem=; fi ;;
   esac
   if [ -n "$problem" ]; then echo "$0: in this systemd unit, $problem" >&2; exit 1; fi
 fi
