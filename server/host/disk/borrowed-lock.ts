@@ -49,7 +49,7 @@ async function lockFromTemporaryFolder(file: string, failure: DiskError): Promis
   try {
     await fs.symlink(resolve(file), join(folder, "LOCK")).catch(fail);
     const lock = await holdProcessLock(folder);
-    return { release: () => lock.release().finally(remove) };
+    return { release: () => lock.release().then(remove) };
   } catch (error) {
     await remove();
     throw error;

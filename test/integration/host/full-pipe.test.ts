@@ -65,8 +65,17 @@ const proxyArgs = (name: string) => (address: string, unused: string) => [
 ];
 
 const archiverArgs = (address: string, unused: string) => [
-  ...[OPERATOR, "archive", `--store=file://${tempFolder()}`, `--endpoint=http://${unused}`, "--period=1s", "--keep=1h"],
-  ...["--namespace=n", "--cluster=c", "--cluster-uid=u", "--cluster-id=1", `--port=${address.split(":")[1]}`],
+  OPERATOR,
+  "archive",
+  `--store=file://${tempFolder()}`,
+  `--endpoint=http://${unused}`,
+  "--period=1s",
+  "--keep=1h",
+  "--namespace=n",
+  "--cluster=c",
+  "--cluster-uid=u",
+  "--cluster-id=1",
+  `--port=${address.split(":")[1]}`,
 ];
 
 test.each([
