@@ -19,9 +19,6 @@ import {
   type Policy,
 } from "./policy.ts";
 
-/** Matches a number whose dot may separate either thousands or decimals, such as 1.000. */
-export const AMBIGUOUS_NUMBER = /^[1-9]\d{0,2}\.\d{3}$/;
-
 const SCOPES = ["prefix", "eachUnder", "user"] as const;
 /** The longest part of a wrong value that an error quotes. */
 const MAX_QUOTED_LENGTH = 60;
@@ -60,10 +57,6 @@ function parseLimits(fields: Readonly<Partial<Record<LimitName, unknown>>>, path
 function parseLimit(value: unknown, name: LimitName, path: PolicyPath): number {
   if (typeof value === "string" && /^[\d.]+m$/.test(value))
     throw new PolicyError(path, `is ${quote(value)}, where "m" means a thousandth: use "M" or "Mi"`);
-  if (typeof value === "string" && AMBIGUOUS_NUMBER.test(value)) {
-    const readings = `${value.replace(".", "")} or ${String(Number(value))}`;
-    throw new PolicyError(path, `is ${quote(value)}, which is ambiguous: write ${readings}`);
-  }
   const amount = typeof value === "string" || typeof value === "number" ? quantityValue(value) : undefined;
   if (amount === undefined || amount > Number.MAX_SAFE_INTEGER)
     throw new PolicyError(path, `must be a quantity from 0 to 8Pi, such as 1000 or 500Mi, not ${quote(value)}`);

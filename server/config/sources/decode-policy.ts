@@ -1,11 +1,14 @@
 import * as yaml from "yaml";
 import { messageOf } from "../../base/message-of.ts";
-import { AMBIGUOUS_NUMBER, parsePolicy } from "../../policy/parse-policy.ts";
+import { parsePolicy } from "../../policy/parse-policy.ts";
 import { PolicyError, type PolicyPath } from "../../policy/policy-error.ts";
 import type { Policy } from "../../policy/policy.ts";
 import { accepted, rejected, type Parsed } from "../parsed.ts";
 import { fileText } from "./file-text.ts";
 import { findLookAlike } from "./look-alike.ts";
+
+/** An unquoted number whose dot may separate thousands, such as 1.000. In quotes, it is a quantity of Kubernetes. */
+const AMBIGUOUS_NUMBER = /^[1-9]\d{0,2}\.\d{3}$/;
 
 /** Decodes and validates a policy file in YAML or JSON. The reason for a rejection names the line. */
 export function decodePolicy(bytes: Uint8Array): Parsed<Policy> {
@@ -27,8 +30,8 @@ function parsePolicyText(text: string): Parsed<Policy> {
     const source = text.slice(start, end);
     const lookAlike = findLookAlike(source);
     if (lookAlike) return atLine(start + lookAlike.offset, lookAlike.problem);
-    // YAML has read 1.000 as 1, but `parsePolicy` needs to see what the author wrote.
-    if (AMBIGUOUS_NUMBER.test(source)) scalar.value = source;
+    if (AMBIGUOUS_NUMBER.test(source))
+      return atLine(start, `${source} is ambiguous: write ${source.replace(".", "")} or ${String(Number(source))}`);
   }
   const [syntaxError] = documents.flatMap(({ errors }) => errors);
   if (syntaxError) return atLine(syntaxError.pos[0], syntaxError.message);

@@ -41,3 +41,8 @@ test.each(["0", "1.5", "2k", "2M", "2G", "2T", "2P", "2Ki", "0.5Mi", "2Gi", "2Ti
     expect(renderPolicyFile({ limits: [{ prefix: "", bytes }] })).toHaveProperty("text");
   },
 );
+
+test("a stored quantity with three decimals stays valid, for the operator and for its members", () => {
+  const { text } = renderPolicyFile({ limits: [{ user: "a", requestsPerSecond: "2.500" }] });
+  expect(decodePolicy(Buffer.from(text)).ok).toBe(true);
+});
