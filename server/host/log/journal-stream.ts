@@ -2,7 +2,7 @@ import { Socket } from "node:net";
 import type { LogOutput } from "../../ports/log-output.ts";
 import { writeUnlessFull } from "./write-unless-full.ts";
 
-/** The socket of `sd_journal_stream_fd` and `systemd-cat`. etcd uses the journal's datagram socket, which Node cannot. */
+/** The socket of `sd_journal_stream_fd` and `systemd-cat`. etcd uses the journal's datagram socket instead. */
 export const JOURNAL_SOCKET = "/run/systemd/journal/stdout";
 /** The identifier, no unit, the default priority, "lines begin with their priority", and three kinds of forwarding. */
 const HEADER = Buffer.from(["etcd", "", 6, 1, 0, 0, 0, ""].join("\n"));
