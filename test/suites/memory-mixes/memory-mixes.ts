@@ -1,6 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Option } from "commander";
+import { POLL_MS, STALL_POLLS } from "../../../server/memory/client-limits.ts";
 import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
 import {
   keepOption,
@@ -86,7 +87,13 @@ async function runMix(mix) {
   await sleep(values.seconds * 1000);
   loading.abort();
   const readers = runs.filter(({ isStalled }) => !isStalled);
-  const deadline = sleep(DRAIN_MS, new Error("its calls did not finish"), { ref: false });
+  // A member can tell a stalled client only by trying it, and may have the memory for one at a time.
+  const stalledConnections = mix.loads.reduce(
+    (sum, load, index) => sum + (runs[index].isStalled ? load.connections : 0),
+    0,
+  );
+  const drainMs = DRAIN_MS + (stalledConnections / mix.size) * STALL_POLLS * POLL_MS;
+  const deadline = sleep(drainMs, new Error("its calls did not finish"), { ref: false });
   for (const { kind, done, progress } of readers) {
     const error = await Promise.race([done, deadline]);
     if (error instanceof Error) onFault(kind)(error);

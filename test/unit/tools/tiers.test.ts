@@ -73,9 +73,7 @@ test.each(LISTS)(
 
 /** What the image ubuntu-24.04 of actions/runner-images has, and what the workflow's other steps provide. */
 const ON_THE_RUNNER =
-  "Linux root etcd Kubernetes Go Chromium cargo curl gcc git iptables mvn openssl ps python3 ss systemd-notify".split(
-    " ",
-  );
+  "Linux root etcd Kubernetes Go Chromium cargo curl gcc git iptables mvn openssl ps python3 ss systemd".split(" ");
 
 test("the nightly workflow installs each need of its jobs that the runner lacks", () => {
   const installed = workflowJobs("nightly")
