@@ -58,6 +58,7 @@ function rejectingNode(): Node {
     },
     transferLeader: () => Promise.resolve(),
     read: (fetching: Generator<unknown, unknown>) => fetching.next().value,
+    reserveMemory: () => undefined,
   } as unknown as Node;
 }
 

@@ -48,6 +48,7 @@ function setUp(limits?: readonly object[]) {
     config: { rateWaitBytes: 2 ** 20, redirectsClients: true, tickMs: 100, electionTicks: 10 },
     logins: { userOf: (token) => (counts.resolutions++, tokens.get(token)) },
     read: (work) => member.run(work),
+    reserveMemory: () => undefined,
     resolve: (response) => member.resolve(response),
     checkQuota: () => undefined,
     linearizable: async () => undefined,

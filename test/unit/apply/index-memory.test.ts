@@ -92,7 +92,7 @@ test("the cause of the alarm is logged once, and stored until the alarm is disar
     flusher: { flushForRequest: async () => member.flush() },
     propose: async (command: never) => member.apply(command),
   } as never);
-  const effects = new ApplyEffects({ selfId: 1n, replica: member, spaceAlarm } as never);
+  const effects = new ApplyEffects({ selfId: 1n, replica: member, spaceAlarm, logger } as never);
   effects.onApplyEvents(member.put("key", "").applyEvents);
   spaceAlarm.onExceeded(1, true);
   expect(warnings).toEqual([expect.stringContaining("memory")]);
