@@ -40,8 +40,6 @@ interface Sender {
   readonly uploads: Set<Upload>;
   /** The pings that the client has answered since its admitted requests last received anything. */
   answers: number | undefined;
-  /** Whether the connection has been blocked. The mark stays while it has uploads. */
-  wasBlocked: boolean;
 }
 
 /**
@@ -91,10 +89,11 @@ export class Uploads {
       receivedAtAdmission,
       receivedAtProgress: receivedAtAdmission,
     };
-    const sender = this.#senders.get(call.connection) ?? { uploads: new Set(), answers: undefined, wasBlocked: false };
+    const sender = this.#senders.get(call.connection) ?? { uploads: new Set(), answers: undefined };
     this.#senders.set(call.connection, sender);
     sender.uploads.add(upload);
-    if (sender.wasBlocked ? this.#tryPromise(upload, EVICTION_TARGET) : call.request.tryGrow(bytes)) return upload;
+    const wasBlocked = this.#onceBlocked.has(call.connection);
+    if (wasBlocked ? this.#tryPromise(upload, EVICTION_TARGET) : call.request.tryGrow(bytes)) return upload;
     call.request.wait(bytes, () => input.onAdmitted());
     return upload;
   }
@@ -154,7 +153,6 @@ export class Uploads {
 
   #unblock(connection: ConnectionAccount, sender: Sender): void {
     if (!connection.isClosed) this.#onceBlocked.add(connection);
-    sender.wasBlocked = true;
     for (const upload of sender.uploads) {
       if (!upload.call.request.isWaiting) {
         if (upload.silentPolls < STALL_POLLS) upload.call.promise(upload.bytes);

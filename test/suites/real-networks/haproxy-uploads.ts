@@ -12,6 +12,8 @@ import { freePorts } from "../../support/network/free-ports.ts";
 import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
+/** Each I/O thread takes 25 MiB from the memory that the budgets divide. */
+const MEMORY_MIB = 256 + 25 * Number(process.env["KVORUM_IO_THREADS"] ?? 0);
 const PUTS = 200;
 const TIMEOUT_MS = 60_000;
 /** A client renews a lease of 5 s after a third of that time, and the rest remains for the renewal. */
@@ -20,7 +22,7 @@ const MAX_SILENCE_MS = 3300;
 /** HAProxy in HTTP mode stops reading a whole connection while one of its streams waits for memory. */
 export async function checkHaproxyUploads(verdicts: Verdicts, binary: ServerBinary): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const options = { binary, size: 1, wrapper: () => reportedMemoryLimit(256) };
+  const options = { binary, size: 1, wrapper: () => reportedMemoryLimit(MEMORY_MIB) };
   const cluster = stack.adopt(await Cluster.create(options), (created) => created.destroy());
   await cluster.start();
   const [port] = await freePorts(1);
@@ -55,6 +57,6 @@ listen grpc
     await client.range({ key: Buffer.from("other"), serializable: true }, TIMEOUT_MS);
     longestMs = Math.max(longestMs, performance.now() - startMs);
   }
-  verdicts.check(failed === 0, `${failed} of ${PUTS} puts of 1 MB on one connection fail with 256 MiB`);
+  verdicts.check(failed === 0, `${failed} of ${PUTS} puts of 1 MB on one connection fail with ${MEMORY_MIB} MiB`);
   verdicts.check(longestMs < MAX_SILENCE_MS, `a read on that connection waits for at most ${longestMs.toFixed(0)} ms`);
 }

@@ -133,7 +133,7 @@ test("if a connection answers pings while its admitted requests receive nothing,
 
   for (const { call } of requests.splice(0)) call.close();
   requests.push(...flood(70));
-  expect(counts()).toEqual([9, 0]);
+  expect(counts()).toEqual([56, 0]);
 });
 
 test("a client that pauses keeps its waiting requests, also if its answer to a ping overtakes its data", async () => {
