@@ -24,6 +24,8 @@ const MAX_RECORDS = 256;
  */
 const NAME_LIST_EXTENSIONS: ReadonlySet<number> = new Set([5, 47]);
 const MAX_NAME_LIST_BYTES = 4096;
+/** The extensions with which a client asks for tickets: session_ticket in TLS 1.2, and psk_key_exchange_modes in 1.3. */
+const TICKET_EXTENSIONS: ReadonlySet<number> = new Set([35, 45]);
 /** A ClientHello with post-quantum keys is 2 to 4 KiB. OpenSSL accepts 128 KiB, which takes it 40 ms to process. */
 const MAX_HELLO_BYTES = 16 * 1024;
 
@@ -36,6 +38,8 @@ export interface ScreenHooks {
    * negotiated.
    */
   readonly createDecrypter: () => RecordDecrypter | undefined;
+  /** Whether OpenSSL has resumed a TLS 1.2 session. It then accepts no certificates, and all further input is encrypted. */
+  readonly isResumedTls12: () => boolean;
   /** Receives the remote side's certificates in DER, leaf first. Throws to reject them. */
   readonly onCertificates: (chain: readonly Buffer[]) => void;
 }
@@ -88,6 +92,7 @@ export class HandshakeScreen {
     const length = input.length < RECORD_HEADER_BYTES ? Infinity : RECORD_HEADER_BYTES + input.readUInt16BE(3);
     if (input.length < length) return 0;
     if (++this.#recordCount > MAX_RECORDS) throw new Error(TOO_LONG_ERROR);
+    if (type === CHANGE_CIPHER_SPEC && this.#hooks.isResumedTls12()) this.#isScreeningDone = true;
     if (type === HANDSHAKE || type === APPLICATION_DATA) this.#readRecord(type, input.subarray(0, length));
     return this.#isScreeningDone ? input.length : length;
   }
@@ -124,19 +129,38 @@ export class HandshakeScreen {
   }
 }
 
-/**
- * Checks the size of a ClientHello and of its name lists. The version, random, session ID, cipher suites and
- * compression methods precede the extensions (RFC 8446 §4.1.2).
- */
+/** Checks whether a client can use session tickets. Returns true too unless its first record has its whole hello. */
+export function mayWantTickets(firstInput: Buffer): boolean {
+  try {
+    const [record] = readVector(firstInput.subarray(RECORD_HEADER_BYTES - 2), 2);
+    const [hello] = readVector(record.subarray(1), 3);
+    return helloExtensions(hello).some(({ type }) => TICKET_EXTENSIONS.has(type));
+  } catch {
+    // The screen reports a malformed hello.
+    return true;
+  }
+}
+
+/** Checks the size of a ClientHello's name lists. */
 function checkClientHello(body: Buffer): void {
+  if (helloExtensions(body).some(({ type, bytes }) => NAME_LIST_EXTENSIONS.has(type) && bytes > MAX_NAME_LIST_BYTES))
+    throw new Error(TOO_LONG_ERROR);
+}
+
+/**
+ * Lists the extensions of a ClientHello, and throws if it is too large. The version, random, session ID, cipher suites
+ * and compression methods precede them (RFC 8446 §4.1.2).
+ */
+function helloExtensions(body: Buffer): readonly { readonly type: number; readonly bytes: number }[] {
   if (body.length > MAX_HELLO_BYTES) throw new Error(TOO_LONG_ERROR);
   const tail = [1, 2, 1].reduce((rest, lengthBytes) => readVector(rest, lengthBytes)[1], body.subarray(2 + 32));
+  const found = [];
   for (let extensions = tail.subarray(2); extensions.length > 0;) {
     const [content, rest] = readVector(extensions.subarray(2), 2);
-    if (NAME_LIST_EXTENSIONS.has(extensions.readUInt16BE(0)) && content.length > MAX_NAME_LIST_BYTES)
-      throw new Error(TOO_LONG_ERROR);
+    found.push({ type: extensions.readUInt16BE(0), bytes: content.length });
     extensions = rest;
   }
+  return found;
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Certificate } from "../x509/certificate.ts";
 import { HandshakeScreen } from "./handshake-screen.ts";
 import { HandshakeInterceptor, type InterceptorOptions } from "./handshake-interceptor.ts";
 import { recordDecrypter } from "./record-decrypter.ts";
+import { HandshakeTickets, type TicketKeys } from "./session-tickets.ts";
 import { readPresentedChain } from "../x509/presented-chain.ts";
 
 const verifiedChains = new WeakMap<TLSSocket, readonly Certificate[]>();
@@ -14,6 +15,14 @@ export interface ScreeningOptions extends Omit<InterceptorOptions, "screen"> {
   readonly remoteSide: RemoteSide;
   /** If undefined, certificates from any issuer are accepted. */
   readonly verifier: CertificateVerifier | undefined;
+  /** Lets a client resume its session. Only the listening side has this. */
+  readonly resumption?: Resumption;
+}
+
+export interface Resumption {
+  readonly keys: TicketKeys;
+  /** Returns the chain that a ticket names, verified again. Returns undefined to demand a full handshake. */
+  readonly findChain: (isNamed: (chain: readonly Certificate[]) => boolean) => readonly Certificate[] | undefined;
 }
 
 /**
@@ -22,7 +31,7 @@ export interface ScreeningOptions extends Omit<InterceptorOptions, "screen"> {
  */
 export function screenCertificates(
   socket: TLSSocket,
-  { remoteSide, verifier, ...interceptorOptions }: ScreeningOptions,
+  { remoteSide, verifier, resumption, ...interceptorOptions }: ScreeningOptions,
 ): void {
   let secret: Buffer | undefined;
   const onKeylog = (line: Buffer): void => {
@@ -33,6 +42,7 @@ export function screenCertificates(
   socket.on("keylog", onKeylog).once("secure", () => socket.off("keylog", onKeylog));
   const screen = new HandshakeScreen({
     createDecrypter: () => secret && recordDecrypter(socket.getCipher().standardName, secret),
+    isResumedTls12: () => socket.isSessionReused() && socket.getProtocol() === "TLSv1.2",
     onCertificates: (chain) => {
       const presented = verifier?.recall(chain) ?? readPresentedChain(chain);
       const reason =
@@ -41,17 +51,31 @@ export function screenCertificates(
       if (verifier) verifiedChains.set(socket, presented);
     },
   });
+  const tickets = resumption && ticketsOf(socket, resumption);
   new HandshakeInterceptor(socket, {
     ...interceptorOptions,
-    screen: (input, forward) => screen.feed(input, forward),
+    screen: (input, forward) =>
+      tickets ? tickets.during(() => screen.feed(input, forward)) : screen.feed(input, forward),
   }).start();
+}
+
+function ticketsOf(socket: TLSSocket, { keys, findChain }: Resumption): HandshakeTickets {
+  return new HandshakeTickets(keys, {
+    chain: () => verifiedChains.get(socket) ?? [],
+    mayResume: (isNamed) => {
+      const chain = findChain(isNamed);
+      if (chain) verifiedChains.set(socket, chain);
+      return chain !== undefined;
+    },
+  });
 }
 
 /**
  * Returns the certificates that the verifier accepted, leaf first. Call it only once, after the handshake.
  *
- * OpenSSL has checked that the remote side holds the private key of its leaf certificate. The result is empty unless
- * the verifier saw that same leaf. A bug in the handshake parser therefore cannot authenticate an attacker.
+ * OpenSSL has checked that the remote side holds the private key of its leaf certificate, or the secret of a session
+ * with that leaf. The result is empty unless the verifier saw that same leaf. Neither a bug in the handshake parser nor
+ * a false name in a ticket can therefore authenticate an attacker.
  */
 export function provenCertificates(socket: TLSSocket, remoteSide: RemoteSide): readonly Certificate[] {
   const presented = verifiedChains.get(socket) ?? [];

@@ -5,10 +5,12 @@ import type { Logger } from "../../ports/logger.ts";
 import { CLIENT_AUTH, SERVER_AUTH } from "../x509/certificate-chain.ts";
 import { CertificateVerifier } from "../x509/verifier.ts";
 import { verifyHostname } from "../x509/certificate-names.ts";
-import { createClientCheck, checkAllowedNames, type CertificateRules } from "../x509/certificate-rules.ts";
+import { ClientRules, checkAllowedNames, type CertificateRules } from "../x509/certificate-rules.ts";
 import { guardRecords } from "./guard-records.ts";
+import { mayWantTickets } from "./handshake-screen.ts";
 import { paceRecords } from "./pace-records.ts";
-import { provenCertificates, screenCertificates } from "./screen-certificates.ts";
+import { provenCertificates, screenCertificates, type Resumption } from "./screen-certificates.ts";
+import { rotatingTicketKeys, type TicketKeys } from "./session-tickets.ts";
 import {
   HeldTlsMaterial,
   ReloadingTlsMaterial,
@@ -37,24 +39,26 @@ export interface TlsFiles extends TlsProtocol, CertificateRules {
 /** The listening side of TLS. Certificates are read again for new connections when their files have changed. */
 export class ServerTls {
   readonly files: TlsFiles;
+  readonly ticketKeys: TicketKeys;
   readonly #material: HeldTlsMaterial;
   readonly #requiresClientCertificate: boolean;
   readonly #verifier: CertificateVerifier;
-  readonly #checkClient: ReturnType<typeof createClientCheck>;
+  readonly #rules: ClientRules;
 
   /**
    * With a logger, it reads the files itself, and throws a TlsFileError if one is unusable. An I/O thread passes the
-   * material that the main thread has read.
+   * material that the main thread has read, and its ticket keys.
    */
-  constructor(files: TlsFiles, source: Logger | HeldTlsMaterial) {
+  constructor(files: TlsFiles, source: Logger | HeldTlsMaterial, ticketKeys = rotatingTicketKeys()) {
     const { certFile, keyFile, trustedCaFile, clientCertAuth = false } = files;
     this.files = files;
+    this.ticketKeys = ticketKeys;
     this.#material =
       source instanceof HeldTlsMaterial
         ? source
         : new ReloadingTlsMaterial({ certFile, keyFile, caFile: trustedCaFile, protocol: files }, source);
     this.#verifier = new CertificateVerifier(this.#material, CLIENT_AUTH);
-    this.#checkClient = createClientCheck(files);
+    this.#rules = new ClientRules(files);
     this.#requiresClientCertificate = clientCertAuth || trustedCaFile !== undefined;
   }
 
@@ -73,7 +77,8 @@ export class ServerTls {
     const initialInput = bufferedInput(tcpSocket);
     const socket = new TLSSocket(tcpSocket, {
       isServer: true,
-      secureContext: this.#material.freshContext(),
+      // Tickets would add a twentieth to the handshakes of etcd's clients, which never use them.
+      secureContext: this.#material.freshContext({ hasTickets: mayWantTickets(initialInput) }),
       ALPNProtocols: [...protocols],
       requestCert: this.#requiresClientCertificate,
       // `CertificateVerifier` decides instead of OpenSSL, whose rules differ from those of Go and etcd.
@@ -83,7 +88,14 @@ export class ServerTls {
     (socket as TLSSocket & { _releaseControl(): void })._releaseControl();
     guardRecords(socket);
     paceRecords(socket);
-    screenCertificates(socket, { initialInput, waitForBudget, remoteSide: "client", verifier: this.#verifier });
+    const resumption = { keys: this.ticketKeys, findChain: this.#findResumableChain };
+    screenCertificates(socket, {
+      initialInput,
+      waitForBudget,
+      remoteSide: "client",
+      verifier: this.#verifier,
+      resumption,
+    });
     return socket;
   }
 
@@ -95,8 +107,20 @@ export class ServerTls {
     if (!this.#requiresClientCertificate) return undefined;
     const presented = provenCertificates(socket, "client");
     if (presented.length === 0) return "tls: client didn't provide a certificate";
-    return this.#checkClient(presented, socket.remoteAddress);
+    return this.#rules.check(presented, socket.remoteAddress);
   }
+
+  /**
+   * `verifyPeer` applies the rules to a resumed session too. A revoked certificate is already declined here, because its
+   * client may have a new one by now.
+   */
+  readonly #findResumableChain: Resumption["findChain"] = (isNamed) => {
+    if (!this.#requiresClientCertificate) return [];
+    const chain = this.#verifier.accepted.findLast(isNamed);
+    return chain && (this.#verifier.verify(chain) ?? this.#rules.checkRevocation(chain)) === undefined
+      ? chain
+      : undefined;
+  };
 }
 
 /** Opens a TLS connection. Unless verification is disabled, the server is verified before any data is sent. */

@@ -5,6 +5,7 @@ import { createSecureContext, getCiphers, type SecureContext, type SecureContext
 import type { Logger } from "../../ports/logger.ts";
 import { pemCertificates } from "../x509/pem-certificates.ts";
 import { buildSecureContext } from "./secure-context.ts";
+import { controlTickets } from "./session-tickets.ts";
 
 /** The default minimum TLS version, as in etcd. */
 const MIN_VERSION = "TLSv1.2";
@@ -32,11 +33,11 @@ const TLS_1_2_CIPHERS = [
 /** Go accepts RSA keys of 1024 bits or more. OpenSSL's default security level, 2, requires 2048 bits. */
 const GO_SECURITY_LEVEL = "@SECLEVEL=1";
 
-/**
- * Disables renegotiation and session tickets, because the remote side is verified only once, in the first handshake. In
- * a renegotiation it could present any certificate, and a resumed session lacks the intermediate certificates.
- */
-const SINGLE_HANDSHAKE_OPTIONS = constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET;
+/** The remote side is verified only in the first handshake, and could present any certificate in a second one. */
+const NO_RENEGOTIATION = constants.SSL_OP_NO_RENEGOTIATION;
+
+/** Without an ID, OpenSSL fails the handshake of a client that offers a ticket to a port that asks for certificates. */
+const TICKET_OPTIONS = { secureOptions: NO_RENEGOTIATION, sessionIdContext: "kvorum" } as const;
 
 /** The allowed TLS versions and cipher suites. */
 export interface TlsProtocol {
@@ -73,10 +74,11 @@ export interface TlsMaterial extends SecureContextOptions {
   readonly ca?: string[];
 }
 
-/** Holds a port's TLS material, and builds OpenSSL's context for it once. */
+/** Holds a port's TLS material, and builds OpenSSL's contexts for it once. */
 export class HeldTlsMaterial {
   #current: TlsMaterial;
   #context: SecureContext | undefined;
+  #contextWithTickets: SecureContext | undefined;
 
   constructor(material: TlsMaterial) {
     this.#current = material;
@@ -89,7 +91,7 @@ export class HeldTlsMaterial {
 
   replace(material: TlsMaterial): void {
     this.#current = material;
-    this.#context = undefined;
+    this.#context = this.#contextWithTickets = undefined;
   }
 
   /** Returns the contents for a new connection. */
@@ -97,10 +99,11 @@ export class HeldTlsMaterial {
     return this.#current;
   }
 
-  /** Returns the context for a new connection. */
-  freshContext(): SecureContext {
+  /** Returns the context for a new connection. Only one with tickets can resume a session. */
+  freshContext({ hasTickets = false }: { readonly hasTickets?: boolean } = {}): SecureContext {
     const material = this.fresh();
-    return (this.#context ??= buildSecureContext(material));
+    if (!hasTickets) return (this.#context ??= buildSecureContext(material));
+    return (this.#contextWithTickets ??= controlTickets(buildSecureContext({ ...material, ...TICKET_OPTIONS })));
   }
 }
 
@@ -170,7 +173,7 @@ function protocolOptions({
   const offered = (ciphers.length > 0 ? ciphers : TLS_1_2_CIPHERS).filter((name) => supported.has(name.toLowerCase()));
   return {
     minVersion,
-    secureOptions: SINGLE_HANDSHAKE_OPTIONS,
+    secureOptions: NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
     ...(maxVersion !== undefined && { maxVersion }),
     ciphers: [...new Set([...TLS_1_3_CIPHERS, ...offered, GO_SECURITY_LEVEL])].join(":"),
   };

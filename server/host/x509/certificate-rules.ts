@@ -16,21 +16,28 @@ export interface CertificateRules {
   readonly checksCallerAddress?: boolean | undefined;
 }
 
-/**
- * Creates a function that applies the rules to a client's certificates, leaf first. The function returns the reason for
- * rejection, or undefined if the client is accepted.
- */
-export function createClientCheck(
-  rules: CertificateRules,
-): (presented: readonly Certificate[], address: string | undefined) => Promise<string | undefined> {
-  const revocations = rules.crlFile === undefined ? undefined : new RevocationList(rules.crlFile);
-  return async (presented, address) => {
+/** Applies the rules to a client's certificates, leaf first. Each check returns the reason for rejection, if any. */
+export class ClientRules {
+  readonly #rules: CertificateRules;
+  readonly #revocations: RevocationList | undefined;
+
+  constructor(rules: CertificateRules) {
+    this.#rules = rules;
+    this.#revocations = rules.crlFile === undefined ? undefined : new RevocationList(rules.crlFile);
+  }
+
+  checkRevocation(presented: readonly Certificate[]): string | undefined {
+    return this.#revocations?.check(presented.map(({ x509 }) => x509.serialNumber));
+  }
+
+  /** Applies all rules. */
+  async check(presented: readonly Certificate[], address: string | undefined): Promise<string | undefined> {
     const [leaf] = presented;
     if (!leaf) return undefined;
-    const reason = checkAllowedNames(leaf, rules) ?? revocations?.check(presented.map(({ x509 }) => x509.serialNumber));
-    if (reason !== undefined || !rules.checksCallerAddress || address === undefined) return reason;
+    const reason = checkAllowedNames(leaf, this.#rules) ?? this.checkRevocation(presented);
+    if (reason !== undefined || !this.#rules.checksCallerAddress || address === undefined) return reason;
     return verifyCallerAddress(leaf.names, address.replace(/^::ffff:/, ""));
-  };
+  }
 }
 
 /**

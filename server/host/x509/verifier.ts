@@ -28,6 +28,11 @@ export class CertificateVerifier {
     this.#purpose = purpose;
   }
 
+  /** The chains that were accepted most recently. The caller must verify one again before it relies on it. */
+  get accepted(): readonly (readonly Certificate[])[] {
+    return this.#accepted;
+  }
+
   /**
    * Returns the parsed form of a recently accepted chain with exactly these bytes. The caller must still verify it,
    * because the time and the trusted CAs may have changed.

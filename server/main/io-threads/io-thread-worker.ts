@@ -51,7 +51,7 @@ const handlers: ProtocolHandlers = {
   onRejected: ({ message }, remote) => channel.sendMessage({ type: "rejected", reason: message, remote }),
 };
 const material = data.tls && new HeldTlsMaterial(data.tls.material);
-const tls = data.tls && material && new ServerTls(data.tls.files, material);
+const tls = data.tls && material && new ServerTls(data.tls.files, material, data.tls.ticketKeys);
 const setups = {
   tls: new ConnectionSetup(handlers, tls, false),
   both: new ConnectionSetup(handlers, tls, true),

@@ -60,7 +60,10 @@ export class IoThread implements SocketOwner {
       // The output scheduler writes for all connections in one callback, at the end of an iteration.
       (run) => process.nextTick(run),
     );
-    const workerData: ThreadData = { channel: thread, tls: tls && { files: tls.files, material: tls.freshMaterial() } };
+    const workerData: ThreadData = {
+      channel: thread,
+      tls: tls && { files: tls.files, material: tls.freshMaterial(), ticketKeys: tls.ticketKeys },
+    };
     this.#material = workerData.tls?.material;
     this.#worker = startWorker("io-thread-worker", { name, workerData, transferList: [thread.port] });
     let cause: unknown;

@@ -2,6 +2,7 @@
 
 import type { Socket } from "node:net";
 import type { Protocol } from "../../grpc/listener/connection-setup.ts";
+import type { TicketKeys } from "../../host/tls/session-tickets.ts";
 import type { TlsFiles } from "../../host/tls/tls-files.ts";
 import type { TlsMaterial } from "../../host/tls/tls-material.ts";
 import type { LogFields } from "../../ports/logger.ts";
@@ -63,5 +64,6 @@ export type ToMain =
 /** The data with which an I/O thread starts. */
 export interface ThreadData {
   readonly channel: ChannelEnd;
-  readonly tls: { readonly files: TlsFiles; readonly material: TlsMaterial } | undefined;
+  readonly tls:
+    { readonly files: TlsFiles; readonly material: TlsMaterial; readonly ticketKeys: TicketKeys } | undefined;
 }

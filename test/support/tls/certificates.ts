@@ -73,6 +73,7 @@ export class TestCA {
     hosts: readonly string[],
     commonName = file,
     keyAlgorithm: typeof algorithm | typeof RSA = algorithm,
+    notAfter = new Date(Date.now() + 86_400_000),
   ): Promise<CertificateFiles> {
     const keys = await crypto.subtle.generateKey(keyAlgorithm, true, ["sign", "verify"]);
     const names = hosts.map((value) => ({ type: isIP(value) === 0 ? ("dns" as const) : ("ip" as const), value }));
@@ -81,7 +82,7 @@ export class TestCA {
       subject: commonName === "" ? "" : `CN=${commonName}`,
       issuer: this.#certificate.subject,
       notBefore: new Date(Date.now() - 3_600_000),
-      notAfter: new Date(Date.now() + 86_400_000),
+      notAfter,
       signingAlgorithm: algorithm,
       publicKey: keys.publicKey,
       signingKey: this.#keys.privateKey,

@@ -31,12 +31,13 @@ export function party(name: string): Party {
 }
 
 /** Builds a PEM certificate by hand, because no library produces the certificates that a hostile client may present. */
-export function forge(subject: Party, issuer: Party, extensions: readonly Buffer[]): string {
+export function forge(subject: Party, issuer: Party, extensions: readonly Buffer[], serial = 5): string {
   const dates = der(0x30, der(23, Buffer.from("200101000000Z")), der(23, Buffer.from("490101000000Z")));
   const extensionsField = der(0xa3, der(0x30, Buffer.concat(extensions)));
   const signed = der(
     0x30,
-    "a003020102020105",
+    "a003020102",
+    der(2, Buffer.of(serial)),
     SIGNATURE_ALGORITHM,
     distinguishedName(issuer),
     dates,

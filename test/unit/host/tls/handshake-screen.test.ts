@@ -42,6 +42,7 @@ function screen(inputs) {
   const subject = new HandshakeScreen({
     // As with real keys, each decrypter is a new function.
     createDecrypter: () => (hasKeys ? (bytes) => decrypt(bytes) : undefined),
+    isResumedTls12: () => false,
     onCertificates: (chain) => {
       outcome.chains.push(chain.map(String));
       if (String(chain[0]) === "bad") throw new Error("bad leaf");
