@@ -9,6 +9,8 @@ import { crowd } from "./crowd/crowd.ts";
 import { crowdCommand } from "./crowd/options.ts";
 import { faults } from "./faults/faults.ts";
 import { faultsCommand } from "./faults/options.ts";
+import { features } from "./features/features.ts";
+import { featuresCommand } from "./features/options.ts";
 import { large } from "./large/large.ts";
 import { largeCommand } from "./large/options.ts";
 import { productionCommand } from "./production/options.ts";
@@ -36,6 +38,7 @@ const BENCHMARKS = [
   [faultsCommand(), faults],
   [crowdCommand(), crowd],
   [coresCommand(), cores],
+  [featuresCommand(), features],
 ] as const;
 
 const MISSED_TARGETS = `

@@ -6,7 +6,7 @@ import { DisturbanceMeter } from "../shared/disturbance-meter.ts";
 import { driverFor } from "../shared/driver.ts";
 import { withDiskReads } from "../shared/measurements.ts";
 import { driverTlsFlags, issueCertificate } from "../shared/mutual-tls.ts";
-import { interleave } from "./interleave.ts";
+import { interleave } from "../shared/interleave.ts";
 import type { Options } from "./options.ts";
 import { slowSyncWrapper } from "./slow-syncs.ts";
 import type { Step } from "./steps.ts";

@@ -122,6 +122,7 @@ function judgedCell(row: Row, column: RatioColumn, verdicts: TableVerdicts): str
   return isMet ? text : `${text} **regressed**`;
 }
 
-function formatRatio(ratio: number, range: Summary["range"]): string {
+/** Formats a ratio, with the range of its rounds if there were several. */
+export function formatRatio(ratio: number, range: Summary["range"]): string {
   return range ? `${ratio.toFixed(2)} (${range[0].toFixed(2)}–${range[1].toFixed(2)})` : ratio.toFixed(2);
 }

@@ -13,7 +13,8 @@ export class DriverSession implements AsyncDisposable {
 
   constructor(program: string, step: string, flags: DriverFlags) {
     this.#running = runProgram(driverCommand(program, step, flags), this.#abortController.signal);
-    this.#exit = this.#running.catch((error: unknown) => error);
+    // The output is left out of the error, because it has the figures of every earlier command.
+    this.#exit = this.#running.catch((error: unknown) => Object.assign(error as Error, { stdout: undefined }));
     const { stdin, stdout } = this.#running.child;
     // A write fails only if the process has exited, and `run` reports why.
     stdin?.on("error", () => undefined);

@@ -54,11 +54,15 @@ func (s *store) newValue() string {
 	return s.newValueOf(s.valueBytes)
 }
 
-// newValueOf returns random bytes and then repeated text. Its compressed size is about that of the random bytes.
 func (s *store) newValueOf(size int) string {
+	return s.drawValue(rand.Uint64, size)
+}
+
+// drawValue returns random bytes and then repeated text. Its compressed size is about that of the random bytes.
+func (s *store) drawValue(random func() uint64, size int) string {
 	value := make([]byte, 0, size+len(valueText)+8)
 	for len(value) < size/s.compression {
-		value = binary.LittleEndian.AppendUint64(value, rand.Uint64())
+		value = binary.LittleEndian.AppendUint64(value, random())
 	}
 	for len(value) < size {
 		value = append(value, valueText...)

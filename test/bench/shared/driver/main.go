@@ -67,6 +67,8 @@ var localSteps = map[string]func(*store) error{
 	"renewals":         (*store).renewLeases,
 	"idle-connections": (*store).holdConnections,
 	"fan-out":          (*store).fanOut,
+
+	"features": (*store).serveFeatures,
 }
 
 // stepTimeout ends a step whose server has stopped answering.
@@ -90,6 +92,7 @@ func main() {
 	flag.StringVar(&s.tls.CertFile, "cert-file", "", "the client's certificate")
 	flag.StringVar(&s.tls.KeyFile, "key-file", "", "the client's key")
 	flag.UintVar(&s.attempts, "attempts", 0, "attempts per request; 0 keeps the client's default")
+	flag.Uint64Var(&s.seed, "seed", 0, "the seed of the features' keys, values and order")
 	flag.IntVar(&s.rate, "rate", 0, "updates per second of the steady load")
 	flag.IntVar(&s.agingUpdates, "aging-updates", 0, "updates that are sent at full speed before the warm-up")
 	flag.DurationVar(&s.warmUp, "warm-up", 0, "how long the steady load runs before it is measured")

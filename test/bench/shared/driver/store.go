@@ -30,6 +30,7 @@ type store struct {
 	prefix      string
 	tls         transport.TLSInfo
 	attempts    uint
+	seed        uint64
 	connections []*clientv3.Client
 	steadySettings
 	relaySettings
