@@ -1,35 +1,38 @@
 import { deepStrictEqual } from "node:assert";
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ClusterMember, freeAddresses, initialClusterFlag } from "../../support/members/cluster.ts";
-import { etcdutl } from "../shared/etcdutl.ts";
+import { ClusterMember, freeAddresses } from "../../support/members/cluster.ts";
+import type { Figures } from "../shared/driver.ts";
+import { etcdutl } from "../shared/server-tools.ts";
 import type { Load } from "./feature.ts";
 import { programLoad } from "./program-load.ts";
 import type { Testbed } from "./testbed.ts";
 
-/** Restores the server's own snapshot. A member must then serve all keys from the result. */
+/** Restores the server's own snapshot. */
 export async function restoreLoad(testbed: Testbed): Promise<Load> {
   const { file } = await testbed.snapshot();
-  const addresses = await freeAddresses("restored");
   const folder = join(testbed.folder, "restored");
-  const flags = [`--name=${addresses.name}`, `--initial-advertise-peer-urls=${addresses.peerUrl}`];
-  const restore = ["snapshot", "restore", file, `--data-dir=${join(folder, "data")}`];
-  const remove = (): void => rmSync(folder, { recursive: true, force: true });
   return programLoad(testbed, {
-    command: [...etcdutl(testbed.server.binary), ...restore, ...flags, initialClusterFlag([addresses])],
-    before: remove,
-    verify: async () => {
-      const member = ClusterMember.withEtcdFlags({ ...addresses, folder, server: testbed.server.binary.command });
-      try {
-        member.start("--heartbeat-interval=10", "--election-timeout=100");
-        await member.ready();
-        return await testbed.driver.run(`serves ${member.clientUrl}`);
-      } finally {
-        await member.discard();
-        remove();
-      }
-    },
+    command: [...etcdutl(testbed.server.binary), "snapshot", "restore", file, `--data-dir=${join(folder, "data")}`],
+    before: () => rmSync(folder, { recursive: true, force: true }),
+    verify: () => checkRestored(testbed, folder),
   });
+}
+
+/** Starts a member on the data directory `data` in a folder, and checks that it serves all keys and their history. */
+export async function checkRestored({ server, driver }: Testbed, folder: string): Promise<Figures> {
+  const member = ClusterMember.withEtcdFlags({
+    ...(await freeAddresses("restored")),
+    folder,
+    server: server.binary.command,
+  });
+  try {
+    member.start("--heartbeat-interval=10", "--election-timeout=100");
+    await member.ready();
+    return await driver.run(`serves ${member.clientUrl}`);
+  } finally {
+    await member.discard();
+  }
 }
 
 /** The status's hash covers the member's ID too, so only the other fields can be checked. */

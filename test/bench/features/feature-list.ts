@@ -1,6 +1,9 @@
+import { backupLoad, restoreJobLoad } from "./backup-loads.ts";
 import { driverLoad } from "./driver-load.ts";
 import { hashLoad, restoreLoad, statusLoad } from "./etcdutl-loads.ts";
 import type { BySize, Feature } from "./feature.ts";
+import * as node from "./node-client-loads.ts";
+import * as plugin from "./plugin-loads.ts";
 
 type Details = Omit<Feature, "name" | "open" | "operations" | "clients">;
 
@@ -13,8 +16,9 @@ const WATCHERS = { input: [5, 50, "connections"] } as const;
 const BATCH = { input: [10, 100, "keys"] } as const;
 const HISTORY = { needsHistory: true } as const;
 const TOOL = { ...HISTORY, targets: { millis: 1.3, cpuMillis: 1.25 } } as const;
+const ALONE = { hasNoPeer: true } as const;
 const TLS = { hasTls: true } as const;
-const RECONNECTING = { ...TLS, input: [1, 100, "keys"], targets: { cpuMillis: 1 } } as const;
+const RECONNECTING = { ...TLS, input: [1, 10, "keys"], targets: { cpuMillis: 1 } } as const;
 
 /** These leave the store as the fill wrote it. */
 const READS = [
@@ -57,6 +61,8 @@ const ON_HISTORY = [
   core("etcdutl snapshot status", statusLoad, ONE, [2, 1], TOOL),
   core("etcdutl hashkv", hashLoad, ONE, [2, 1], TOOL),
   core("etcdutl snapshot restore", restoreLoad, ONE, [1, 1], TOOL),
+  extra("backup Job", backupLoad, ONE, [1, 1], { ...HISTORY, ...ALONE }),
+  extra("restore Job", restoreJobLoad, ONE, [1, 1], { ...HISTORY, ...ALONE }),
   core("physical compaction", driverLoad("compact"), ONE, [1, 1], HISTORY),
 ];
 
@@ -82,6 +88,25 @@ const WRITES = [
   core("JSON put of a large value", driverLoad("json-put-large"), FEW, [200, 16], VALUE),
 ];
 
+const NODE_CLIENT = [
+  extra("Node client get", node.nodeGets, MANY, [800, 800], LISTED),
+  extra("Node client list", node.nodeLists, FEW, [300, 40], LISTED),
+  extra("Node client put and get", node.nodePuts, MANY, [400, 400], LISTED),
+  extra("Node client transaction", node.nodeTransactions, FEW, [150, 40], { input: [5, 50, "keys"] }),
+  extra("Node client watch", node.nodeWatches, ONE, [4, 4], LISTED),
+  extra("Node client lock", node.nodeLocks, FEW, [30, 30]),
+];
+
+const PLUGIN = [
+  extra("kubectl kvorum status", plugin.pluginStatus, ONE, [1, 1], ALONE),
+  extra("kubectl kvorum top", plugin.pluginTop, ONE, [1, 1], ALONE),
+  extra("kubectl kvorum etcdctl", plugin.pluginEtcdctl, ONE, [1, 1], ALONE),
+  extra("kubectl kvorum undo", plugin.pluginUndo, ONE, [1, 1], { ...ALONE, input: [10, 2000, "keys"] }),
+  extra("kubectl kvorum audit", plugin.pluginAudit, ONE, [1, 1], { ...ALONE, input: [10, 10_000, "lines"] }),
+  extra("kubectl kvorum report", plugin.pluginReport, ONE, [1, 1], ALONE),
+  extra("kubectl kvorum backup --no-wait", plugin.pluginBackup, ONE, [1, 1], ALONE),
+];
+
 /** Authentication is on only for these. */
 const AUTHENTICATED = [
   core("authenticated get", driverLoad("get", "authenticated"), MANY, [3000, 4000]),
@@ -105,7 +130,16 @@ const UNDER_TLS = [
 ];
 
 /** All features, in the order in which they run. */
-export const FEATURES: readonly Feature[] = [READS, ON_HISTORY, WRITES, AUTHENTICATED, DELETES, UNDER_TLS].flat();
+export const FEATURES: readonly Feature[] = [
+  READS,
+  ON_HISTORY,
+  WRITES,
+  NODE_CLIENT,
+  PLUGIN,
+  AUTHENTICATED,
+  DELETES,
+  UNDER_TLS,
+].flat();
 
 function core(name: string, open: Feature["open"], clients: number, operations: BySize, details?: Details): Feature {
   return { ...extra(name, open, clients, operations, details), isCore: true };

@@ -139,7 +139,8 @@ function ratioOf({ samples }: Measured, figure: Figure, server: string): number 
 }
 
 function rowCells({ name, feature, inputSize }: Row): readonly string[] {
-  return [name, feature.input ? `${formatNumber(inputSize)} ${feature.input[2]}` : ""];
+  const unit = feature.input?.[2];
+  return [name, unit === undefined ? "" : `${formatNumber(inputSize)} ${inputSize === 1 ? unit.slice(0, -1) : unit}`];
 }
 
 function valueCells({ samples }: Measured, figures: readonly Figure[], labels: readonly string[]): readonly string[] {

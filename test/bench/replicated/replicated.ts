@@ -2,7 +2,7 @@ import type { Command } from "commander";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { diskShortage, FIXED_BYTES, storeBytes } from "../shared/disk.ts";
-import { etcdutl } from "../shared/etcdutl.ts";
+import { etcdutl } from "../shared/server-tools.ts";
 import { REPLICATED_LAYOUT } from "./layout.ts";
 import { readOptions } from "./options.ts";
 import { runServer } from "./run-server.ts";

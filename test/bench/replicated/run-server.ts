@@ -17,7 +17,7 @@ import { withPeakMemory } from "../shared/peak-memory.ts";
 import { runProgram } from "../shared/run-program.ts";
 import { settle } from "../shared/settle.ts";
 import { supervise } from "../shared/supervise.ts";
-import { etcdutl } from "../shared/etcdutl.ts";
+import { etcdutl } from "../shared/server-tools.ts";
 import type { Options } from "./options.ts";
 
 const FILL_CLIENTS = 8;
