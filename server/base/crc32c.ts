@@ -8,7 +8,7 @@ export const POLYNOMIAL = 0x82f63b78;
 const TABLES = makeTables();
 
 /** Below this length, a call into native code costs more than it saves. */
-const MIN_NATIVE_BYTES = 400;
+const MIN_NATIVE_BYTES = 256;
 
 /** A native implementation of CRC-32C. It continues the checksum `previous`. */
 export type NativeCrc32c = (bytes: Uint8Array, previous: number) => number;

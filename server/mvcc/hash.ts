@@ -7,6 +7,7 @@ import type { Bucket } from "../backend/buckets.ts";
 import { decodeRevision } from "../backend/revision.ts";
 import type { ValuePointer } from "../backend/value-pointer.ts";
 import { RevisionMap } from "./revision-map.ts";
+import { Crc32cStream } from "../base/crc32c-stream.ts";
 
 /** The input of a hash: the rows up to `revision` that remain after a compaction at `compactRevision`. */
 export interface HashPoint {
@@ -84,26 +85,28 @@ export interface HashKvOptions extends HashPoint {
  */
 export class HashKv {
   readonly #options: HashKvOptions;
-  #crc = crc32c(ascii("key"));
+  readonly #crc = new Crc32cStream();
 
   constructor(options: HashKvOptions) {
     this.#options = options;
+    this.#crc.add(ascii("key"));
   }
 
   row(key: Uint8Array, value: Uint8Array): void {
     if (!this.#isIncluded(key)) return;
-    this.#crc = crc32c(value, crc32c(key, this.#crc));
+    this.#crc.add(key);
+    this.#crc.add(value);
   }
 
   /** Like `row`, but for a record in a value file. The pointer's checksum and length give the same hash. */
   pointerRow(key: Uint8Array, { crc, length }: ValuePointer): void {
     if (!this.#isIncluded(key)) return;
-    this.#crc = combineCrc32c(crc32c(key, this.#crc), crc, length);
+    this.#crc.value = combineCrc32c(crc32c(key, this.#crc.value), crc, length);
   }
 
   result(): HashKvResult {
     const { revision, compactRevision } = this.#options;
-    return { hash: this.#crc, revision, compactRevision };
+    return { hash: this.#crc.value, revision, compactRevision };
   }
 
   #isIncluded(key: Uint8Array): boolean {
@@ -126,7 +129,7 @@ const LOCAL_META = [META.consistentIndex, META.term, META.storageVersion];
 export class BackendHash {
   readonly #isEverything: boolean;
   #bucket: Bucket | undefined;
-  #crc = 0;
+  readonly #crc = new Crc32cStream();
 
   constructor(scope: "everything" | "replicated" = "replicated") {
     this.#isEverything = scope === "everything";
@@ -134,16 +137,17 @@ export class BackendHash {
 
   bucket(name: Bucket): void {
     this.#bucket = name;
-    this.#crc = crc32c(ascii(name), this.#crc);
+    this.#crc.add(ascii(name));
   }
 
   row(key: Uint8Array, value: Uint8Array): void {
     if (!this.#isEverything && this.#bucket === "meta" && LOCAL_META.some((local) => equalBytes(local, key))) return;
-    this.#crc = crc32c(value, crc32c(key, this.#crc));
+    this.#crc.add(key);
+    this.#crc.add(value);
   }
 
   result(): number {
-    return this.#crc;
+    return this.#crc.value;
   }
 }
 

@@ -1,6 +1,6 @@
 import { BUCKETS, bucketRange, splitBucketKey } from "../../backend/buckets.ts";
 import { retryAbortedScan } from "../../backend/scan-aborted-error.ts";
-import type { ScanOptions, StoreScan } from "../../backend/store.ts";
+import type { StoreScan } from "../../backend/store.ts";
 import { decodePointer, isPointerRow } from "../../backend/value-pointer.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -59,9 +59,7 @@ export class Hashing {
     const unpin = pins.pin();
     try {
       const point = mvcc.hashPoint(revision);
-      const hash = await this.#stats.timed(this.#stats.hash.revisionSeconds, () =>
-        this.#hashAt(point, context, { keepsPointers: false }),
-      );
+      const hash = await this.#stats.timed(this.#stats.hash.revisionSeconds, () => this.#hashAt(point, context));
       if (hash) return hash;
     } finally {
       unpin();
@@ -95,24 +93,21 @@ export class Hashing {
   }
 
   /**
-   * Computes the hash of a compaction like `hashKv`, but from the checksums in the pointers to value files. Its cost
-   * therefore depends on the number of rows. It finds members that have diverged, but not damaged value files.
+   * Computes the hash of a compaction like `hashKv`.
    * Returns undefined if a row is unreadable, because the compaction must run all the same.
    */
   compactionHash(point: HashPoint, pace?: BackgroundPace): Promise<HashKvResult | undefined> {
-    return this.#hashAt(point, INTERNAL_CONTEXT, { keepsPointers: true }, pace).catch(unlessUnreadable);
+    return this.#hashAt(point, INTERNAL_CONTEXT, pace).catch(unlessUnreadable);
   }
 
   /**
    * Computes HashKV for the revision and compaction revision in `point`. The caller must prevent the hashed rows from
    * being deleted. Returns undefined if a snapshot has replaced the store. Fails with `compacted`.
+   *
+   * It takes the checksum of a large record from its pointer, so its cost depends on the number of rows. It finds members
+   * that have diverged, but not damaged value files.
    */
-  async #hashAt(
-    point: HashPoint,
-    context: RequestContext,
-    options: ScanOptions,
-    pace?: BackgroundPace,
-  ): Promise<HashKvResult | undefined> {
+  async #hashAt(point: HashPoint, context: RequestContext, pace?: BackgroundPace): Promise<HashKvResult | undefined> {
     const { replica, flusher, workQueue } = this.#options;
     const { machine } = replica;
     const keep = await workQueue.run(machine.mvcc.buildKeepSet(point), pace);
@@ -124,10 +119,10 @@ export class Hashing {
       const hash = new HashKv({ ...point, keep });
       const onRow = (storeKey: Uint8Array, value: Uint8Array): void => {
         const { key } = splitBucketKey(storeKey);
-        if (options.keepsPointers === true && isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
+        if (isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
         else hash.row(key, value);
       };
-      await this.#scanRows(replica.store.scan({ from, to }, options), context, onRow, pace);
+      await this.#scanRows(replica.store.scan({ from, to }, { keepsPointers: true }), context, onRow, pace);
       return hash.result();
     });
   }
