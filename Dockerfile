@@ -62,7 +62,7 @@ COPY --from=production /kvorum/node_modules node_modules
 COPY --from=build /kvorum/dist/bin dist/bin
 COPY --from=build /kvorum/dist/lib dist/lib
 # Apart from PATH, these variables replace the settings of the shell launchers. See tools/build/launcher.ts.
-ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=20 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
+ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=20 MALLOC_ARENA_MAX=2 GLIBC_TUNABLES=glibc.malloc.mxfast=0 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
 USER 65532:65532
 EXPOSE 2379 2380 2381 2382
 ENTRYPOINT ["/kvorum/dist/bin/etcd"]

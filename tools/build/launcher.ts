@@ -7,6 +7,11 @@ import { NODE_PACKAGES, OLDEST_NODE } from "./pinned-node.ts";
  * freed memory. With that default, a snapshot increases the process's memory use twice as much.
  */
 const MALLOC_ARENAS = 2;
+/**
+ * Turns off glibc's fast bins. Each row from LevelDB takes eight small allocations, which V8 frees by the thousand on
+ * another thread. glibc would merge those blocks only later and on the event loop, when they have left the CPU's cache.
+ */
+const MALLOC_TUNABLES = "glibc.malloc.mxfast=0";
 /** The size of libuv's thread pool. WAL syncs must not queue behind reads, compactions and hashing. */
 const THREAD_POOL_SIZE = 20;
 /**
@@ -153,9 +158,10 @@ unset ${FOREIGN_VARIABLES.join(" ")}
 ${forServer}export NODE_OPTIONS="$KVORUM_NODE_OPTIONS"
 UV_THREADPOOL_SIZE=\${UV_THREADPOOL_SIZE:-${THREAD_POOL_SIZE}}
 MALLOC_ARENA_MAX=\${MALLOC_ARENA_MAX:-${MALLOC_ARENAS}}
+GLIBC_TUNABLES=${MALLOC_TUNABLES}\${GLIBC_TUNABLES:+:$GLIBC_TUNABLES}
 # If this folder is writable, the first start caches the code that the build has not precompiled.
 NODE_COMPILE_CACHE=\${NODE_COMPILE_CACHE:-$dist/compiled}
-export UV_THREADPOOL_SIZE MALLOC_ARENA_MAX NODE_COMPILE_CACHE
+export UV_THREADPOOL_SIZE MALLOC_ARENA_MAX GLIBC_TUNABLES NODE_COMPILE_CACHE
 # nohup ignores SIGHUP, but Node resets ignored signals. SIGHUP is the lowest bit of the SigIgn mask.
 KVORUM_SIGHUP=default
 if [ -r /proc/self/status ]; then
@@ -188,6 +194,7 @@ export function directLauncher(main: string, flags: readonly string[] = NODE_FLA
 export const LAUNCHER_ENVIRONMENT = {
   UV_THREADPOOL_SIZE: String(THREAD_POOL_SIZE),
   MALLOC_ARENA_MAX: String(MALLOC_ARENAS),
+  GLIBC_TUNABLES: MALLOC_TUNABLES,
   KVORUM_SIGHUP: "default",
   NODE_NO_WARNINGS: "1",
   NODE_OPTIONS: IMAGE_FLAGS.join(" "),

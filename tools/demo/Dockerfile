@@ -22,7 +22,7 @@ WORKDIR /kvorum
 COPY LICENSE package.json ./
 COPY node_modules node_modules
 COPY dist dist
-ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=20 MALLOC_ARENA_MAX=2 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
+ENV PATH=/kvorum/dist/bin:/usr/local/bin:/usr/bin UV_THREADPOOL_SIZE=20 MALLOC_ARENA_MAX=2 GLIBC_TUNABLES=glibc.malloc.mxfast=0 KVORUM_SIGHUP=default NODE_NO_WARNINGS=1 NODE_OPTIONS=--v8-pool-size=2
 USER 65532:65532
 EXPOSE 2379 2380 2381 2382
 ENTRYPOINT ["/kvorum/dist/bin/etcd"]
