@@ -32,6 +32,8 @@ export class LargeMap<V extends {}> {
   }
 
   get(key: string): V | undefined {
+    // V8 internalizes a string before it looks it up, even in an empty map. That costs about half a microsecond.
+    if (this.#size === 0) return undefined;
     if (key.length > MAX_HASHED_LENGTH) return this.#longKeys?.get(key);
     for (const shard of this.#shards) {
       const value = shard.get(key);
@@ -60,6 +62,7 @@ export class LargeMap<V extends {}> {
 
   /** Deletes the key, and returns whether it was present. */
   delete(key: string): boolean {
+    if (this.#size === 0) return false;
     if (key.length > MAX_HASHED_LENGTH) {
       if (!this.#longKeys?.delete(key)) return false;
       this.#size--;

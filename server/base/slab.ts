@@ -10,20 +10,25 @@ const MAX_SLAB_ALLOCATION_BYTES = SLAB_BYTES * MAX_ALLOCATION_SHARE;
 export class Slab {
   #buffer = new ArrayBuffer(0);
   #used = 0;
+  /** The size of the next buffer. */
+  #nextBytes: number;
   readonly #slabBytes: number;
-  readonly #maxAllocationBytes: number;
 
-  /** `totalBytes` is the total size of the arrays that will be allocated, if it is known. */
-  constructor(totalBytes = Infinity, slabBytes = SLAB_BYTES) {
-    this.#slabBytes = Math.min(totalBytes, slabBytes);
-    this.#maxAllocationBytes = slabBytes * MAX_ALLOCATION_SHARE;
+  /**
+   * `expectedBytes` is the size of the first buffer, if that is below `slabBytes`. Each further buffer is twice as large,
+   * so a slab that expects nothing wastes at most as much as it has used.
+   */
+  constructor(expectedBytes = Infinity, slabBytes = SLAB_BYTES) {
+    this.#nextBytes = expectedBytes;
+    this.#slabBytes = slabBytes;
   }
 
   /** Returns a zeroed array of this length. */
   take(length: number): Uint8Array {
-    if (length > this.#maxAllocationBytes) return new Uint8Array(length);
+    if (length > this.#slabBytes * MAX_ALLOCATION_SHARE) return new Uint8Array(length);
     if (this.#used + length > this.#buffer.byteLength) {
-      this.#buffer = new ArrayBuffer(this.#slabBytes);
+      this.#buffer = new ArrayBuffer(Math.min(Math.max(this.#nextBytes, length), this.#slabBytes));
+      this.#nextBytes = 2 * this.#buffer.byteLength;
       this.#used = 0;
     }
     const part = new Uint8Array(this.#buffer, this.#used, length);

@@ -14,6 +14,7 @@ import { decodeRecord, recordKey } from "./record-codec.ts";
 import { decodeRevision } from "../backend/revision.ts";
 import { MAX_EVENTS_AT_ONCE } from "./watch-hub.ts";
 import { hasSameFilters, type WatchTarget } from "./watch-target.ts";
+import { Slab } from "../base/slab.ts";
 
 /** The work between two pauses. Adding an event to a list, or delivering it to a reader, is one unit. */
 const WORK_PER_SLICE = 20_000;
@@ -53,6 +54,8 @@ export function sharedRevisionCopy(events: readonly Event[]): RevisionCopy | und
 interface ReaderGroup<Reader> {
   readonly noPut: boolean;
   readonly noDelete: boolean;
+  /** Holds the events that no other group gets. A group that got only a few of them would keep the whole slab alive. */
+  readonly slab: Slab;
   readers: Reader[];
   events: Event[];
 }
@@ -136,23 +139,26 @@ export class HistoryEvents<Reader extends WatchTarget> {
     const groups = this.#groups.get(range) ?? this.#groups.add(range, []);
     const group = groups.find((candidate) => hasSameFilters(candidate, reader));
     if (group) group.readers.push(reader);
-    else groups.push({ noPut: reader.noPut, noDelete: reader.noDelete, readers: [reader], events: [] });
+    else
+      groups.push({ noPut: reader.noPut, noDelete: reader.noDelete, slab: new Slab(0), readers: [reader], events: [] });
   }
 
   /** Adds the record's event to the groups that match it, and returns the number of ranges that contain its key. */
   #addEvent(record: Uint8Array, deletedAt: Revision | undefined): number {
-    let event: Event | undefined;
+    const matching: ReaderGroup<Reader>[] = [];
     let matches = 0;
     this.#groups.forEachContaining(byteString(recordKey(record)), (groups) => {
       matches++;
-      for (const group of groups) {
-        if (group.readers.length === 0 || (deletedAt === undefined ? group.noPut : group.noDelete)) continue;
-        group.events.push((event ??= decodeEvent(record, deletedAt)));
-        this.#groupsWithEvents.add(group);
-        this.#listEntries++;
-      }
+      for (const group of groups)
+        if (group.readers.length > 0 && !(deletedAt === undefined ? group.noPut : group.noDelete)) matching.push(group);
     });
-    if (!event) return matches;
+    if (matching.length === 0) return matches;
+    const event = decodeEvent(record, deletedAt, matching.length === 1 ? matching[0]?.slab : undefined);
+    for (const group of matching) {
+      group.events.push(event);
+      this.#groupsWithEvents.add(group);
+    }
+    this.#listEntries += matching.length;
     this.#copy.eventCount++;
     this.#copy.bytes += record.length;
     if (this.#listEntries > MAX_LIST_ENTRIES && this.#groupsWithEvents.size > 1) this.#dropHalfOfGroups();
@@ -177,6 +183,6 @@ export class HistoryEvents<Reader extends WatchTarget> {
   }
 }
 
-function decodeEvent(record: Uint8Array, deletedAt: Revision | undefined): Event {
-  return deletedAt === undefined ? putEventOf(record, decodeRecord) : deleteEvent(recordKey(record), deletedAt);
+function decodeEvent(record: Uint8Array, deletedAt: Revision | undefined, slab: Slab | undefined): Event {
+  return deletedAt === undefined ? putEventOf(record, decodeRecord, slab) : deleteEvent(recordKey(record), deletedAt);
 }

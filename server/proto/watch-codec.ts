@@ -1,4 +1,5 @@
 import { toBinary } from "@bufbuild/protobuf";
+import type { Slab } from "../base/slab.ts";
 import { Event_EventType as EventType, type Event, type KeyValue } from "./gen/kv_pb.js";
 import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "./gen/rpc_pb.js";
 import { encodeHeader } from "./header-codec.ts";
@@ -94,10 +95,10 @@ function encodeAndCacheList(events: EventList): Uint8Array | undefined {
 /**
  * Returns the encoded event of a put. `record` is an encoded mvccpb.KeyValue, which is copied into the encoding as it is.
  * `decode` turns that copy into the `kv` field. The event therefore holds its value once, and does not keep the buffer of
- * `record` alive.
+ * `record` alive. Pass a slab only for events that are sent together.
  */
-export function putEventOf(record: Uint8Array, decode: (record: Uint8Array) => KeyValue): Event {
-  const writer = beginEventField(lengthDelimitedSize(record.length));
+export function putEventOf(record: Uint8Array, decode: (record: Uint8Array) => KeyValue, slab?: Slab): Event {
+  const writer = beginEventField(lengthDelimitedSize(record.length), slab);
   writer.byte(EVENT_TAG.kv);
   writer.bytes(record);
   const { buffer } = writer;
@@ -112,12 +113,13 @@ export function putEventOf(record: Uint8Array, decode: (record: Uint8Array) => K
  * it. The result therefore holds the previous value once, and does not keep the buffer of `previousRecord` alive.
  */
 export function withPreviousRecord(
-  event: Event,
+  event: CachedEvent,
   previousRecord: Uint8Array,
   decode: (record: Uint8Array) => KeyValue,
+  slab?: Slab,
 ): Event {
   const size = eventSize(event) + lengthDelimitedSize(previousRecord.length);
-  const writer = beginEventField(size);
+  const writer = beginEventField(size, slab);
   writeEvent(writer, event);
   writer.byte(EVENT_TAG.prevKv);
   writer.bytes(previousRecord);
@@ -127,8 +129,8 @@ export function withPreviousRecord(
     type: event.type,
     kv: event.kv,
     prevKv: decode(buffer.subarray(buffer.length - previousRecord.length)),
+    [CACHED_ENCODING]: buffer,
   };
-  completed[CACHED_ENCODING] = buffer;
   return completed;
 }
 
@@ -182,7 +184,8 @@ export function encodeEvents(events: readonly Event[]): readonly Uint8Array[] {
 }
 
 /** Returns the encoded size of an mvccpb.Event, without tag or length. */
-export function eventSize({ type, kv, prevKv }: Event): number {
+export function eventSize({ type, kv, prevKv, [CACHED_ENCODING]: field }: CachedEvent): number {
+  if (field) return field.length - bodyOffset(field);
   const changed = kv ? lengthDelimitedSize(keyValueSize(kv)) : 0;
   const previous = prevKv ? lengthDelimitedSize(keyValueSize(prevKv)) : 0;
   return enumFieldSize(type) + changed + previous;
@@ -199,14 +202,23 @@ function encodeEventField(event: Event): Uint8Array {
   return writer.buffer;
 }
 
-function beginEventField(size: number): WireWriter {
-  const writer = new WireWriter(new Uint8Array(lengthDelimitedSize(size)));
+/** Returns the position after the tag and the length of an encoded event. */
+function bodyOffset(field: Uint8Array): number {
+  let position = 1;
+  while ((field[position] as number) >= 0x80) position++;
+  return position + 1;
+}
+
+function beginEventField(size: number, slab?: Slab): WireWriter {
+  const length = lengthDelimitedSize(size);
+  const writer = new WireWriter(slab?.take(length) ?? new Uint8Array(length));
   writer.byte(TAG.events);
   writer.varint(size);
   return writer;
 }
 
-function writeEvent(writer: WireWriter, { type, kv, prevKv }: Event): void {
+function writeEvent(writer: WireWriter, { type, kv, prevKv, [CACHED_ENCODING]: field }: CachedEvent): void {
+  if (field) return writer.raw(field.subarray(bodyOffset(field)));
   writer.enumField(EVENT_TAG.type, type);
   if (kv) writeKeyValue(writer, EVENT_TAG.kv, kv);
   if (prevKv) writeKeyValue(writer, EVENT_TAG.prevKv, prevKv);

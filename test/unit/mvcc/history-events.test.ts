@@ -111,3 +111,31 @@ test.each([
   const readers = Array.from({ length: readerCount }, () => readerOf({ key: "a" }));
   expect(replay(readers, [Array.from({ length: rowCount }, (_row, sub) => rowOf(2, sub, "a"))])).toBe(pauses);
 });
+
+test("an event keeps no memory alive but that of events for the same readers", () => {
+  const rows = Array.from({ length: 1000 }, (_, n) => [
+    rowKey({ main: n + 2, sub: 0, isTombstone: false }),
+    encodeRecord(Buffer.from(`${"abc"[n % 100] ?? "d"}${n}`), new Uint8Array(300), {
+      createRevision: n + 2,
+      modRevision: n + 2,
+      version: 1,
+      lease: 0n,
+    }),
+  ]);
+  const readers = ["ab", "bc", "be", "cd"].map(([key, rangeEnd]) => ({
+    key: Buffer.from(key),
+    rangeEnd: Buffer.from(rangeEnd),
+    minRevision: 2,
+    noPut: false,
+    noDelete: false,
+    events: [],
+  }));
+  const history = new HistoryEvents(readers, (reader, events) => reader.events.push(...events));
+  runToCompletion(history.addRows(rows));
+  runToCompletion(history.finish());
+  for (const { events } of readers) {
+    const buffers = [...new Set(events.map(({ kv }) => kv.value.buffer))];
+    expect(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0)).toBeLessThan(2 * 330 * events.length);
+    if (events.length > 10) expect(buffers.length).toBeLessThan(events.length / 10);
+  }
+});
