@@ -92,7 +92,7 @@ export class KeyBlock {
     block.#suffixBytes = new Uint8Array(used);
     for (let i = 0, offset = 0; i < slots.length; i++) {
       const [source, slot] = [sources[i] as KeyBlock, slots[i] as number];
-      offset = source.#copyKey(slot, skip, block.#suffixBytes, offset);
+      offset = source.copyKey(slot, skip, block.#suffixBytes, offset);
       source.#copyColumns(slot, offset, block.#page, block.#blockOffset, i);
     }
     block.#count = slots.length;
@@ -145,7 +145,7 @@ export class KeyBlock {
 
   keyInSlot(slot: number): ByteString {
     const key = new Uint8Array(this.keyLength(slot));
-    this.#copyKey(slot, 0, key, 0);
+    this.copyKey(slot, 0, key, 0);
     return byteString(key);
   }
 
@@ -328,7 +328,7 @@ export class KeyBlock {
     let offset = 0;
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i] as number;
-      offset = source.#copyKey(slot, prefix.length, bytes, offset);
+      offset = source.copyKey(slot, prefix.length, bytes, offset);
       source.#copyColumns(slot, offset, page, blockOffset, i);
     }
     const past = source.#past?.copySlots(slots);
@@ -380,7 +380,7 @@ export class KeyBlock {
     // one.
     for (let slot = this.#count - 1, end = used; slot >= 0; slot--) {
       const start = end - this.keyLength(slot) + skip;
-      this.#copyKey(slot, skip, bytes, start);
+      this.copyKey(slot, skip, bytes, start);
       this.#page.words[this.#blockOffset * 3 + slot] = end;
       end = start;
     }
@@ -441,7 +441,7 @@ export class KeyBlock {
   }
 
   /** Copies a key without its first `skip` bytes to `offset` in `into`. Returns the end offset. */
-  #copyKey(slot: number, skip: number, into: Uint8Array, offset: number): number {
+  copyKey(slot: number, skip: number, into: Uint8Array, offset: number): number {
     const bytes = this.#suffixBytes;
     const prefix = this.#prefix;
     let to = offset;

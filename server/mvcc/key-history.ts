@@ -6,12 +6,15 @@ import type { KeyVersion } from "./key-version.ts";
 /** Read access to the versions of one key. */
 export interface KeyHistory {
   readonly key: ByteString;
+  readonly keyLength: number;
   /** Whether the key exists, meaning that its newest version is not a tombstone. */
   readonly isAlive: boolean;
   /** The create revision of the newest version. */
   readonly createRevision: Revision;
   /** The version number of the newest version. */
   readonly version: number;
+  /** Copies the key to an offset, and returns the offset after it. */
+  copyKey(into: Uint8Array, offset: number): number;
   newest(): KeyVersion;
   isAliveAt(revision: Revision): boolean;
   /**

@@ -50,6 +50,10 @@ export class KeyIndex implements KeyHistory {
     return this.#block.version(this.#slot);
   }
 
+  copyKey(into: Uint8Array, offset: number): number {
+    return this.#block.copyKey(this.#slot, 0, into, offset);
+  }
+
   newest(): KeyVersion {
     return this.#block.newest(this.#slot);
   }

@@ -1,8 +1,6 @@
 import type { Compatibility } from "../base/compatibility.ts";
-import { compareBytes } from "../base/bytes.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Revision } from "../base/ids.ts";
-import { keyUnits } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
 import { sortInSlices } from "../base/sort-in-slices.ts";
 import { RangeRequest_SortOrder as SortOrder, RangeRequest_SortTarget as SortTarget } from "../proto/gen/rpc_pb.js";
@@ -13,9 +11,10 @@ import { SLICE_KEYS, VersionCollector } from "./version-collector.ts";
 import type { HistoryIndex } from "./key-history.ts";
 import { keyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
-import { recordValue, withoutValue, withoutValueAndLease } from "./record-codec.ts";
+import { withoutValue, withoutValueAndLease } from "./record-codec.ts";
 import { revisionHeader } from "./response-header.ts";
 import { SMALL_BYTES } from "../memory/client-limits.ts";
+import { sortByValue } from "./sort-by-value.ts";
 
 /** A live view of the store for range reads. `planRange` checks the view again after each pause. */
 export interface RangeView {
@@ -42,10 +41,11 @@ export interface RangeFrame {
   /** Whether more keys match than the limit allows. */
   readonly more: boolean;
   /**
-   * Sorts the records of `neededVersions` and drops those beyond the limit. Undefined if they are already sorted and
-   * limited.
+   * Fetches the records of `neededVersions`, sorts them and drops those beyond the limit. Undefined if they are already
+   * sorted and limited.
    */
-  readonly sortAndLimit: ((records: readonly Uint8Array[]) => Slices<readonly Uint8Array[]>) | undefined;
+  readonly sortAndLimit:
+    ((batches: Iterable<Fetching<readonly Uint8Array[]>>) => Fetching<readonly Uint8Array[]>) | undefined;
 }
 
 /** The plan for a range response: the versions whose records must be fetched, and the frame around them. */
@@ -102,10 +102,10 @@ export function recordStripper(view: RangeView, { keysOnly, sortTarget }: RangeR
 }
 
 /** Returns the function that sorts and limits the records of a range sorted by value, or undefined for other ranges. */
-export function recordSorter(request: RangeRequest): RangeFrame["sortAndLimit"] {
-  return request.sortTarget === SortTarget.VALUE
-    ? (records) => sortByValue(records, request, rangeLimit(request))
-    : undefined;
+function recordSorter(request: RangeRequest): RangeFrame["sortAndLimit"] {
+  if (request.sortTarget !== SortTarget.VALUE) return undefined;
+  const direction = request.sortOrder === SortOrder.DESCEND ? "descending" : "ascending";
+  return (batches) => sortByValue(batches, direction, rangeLimit(request));
 }
 
 /** Returns the maximum number of keys in the response. */
@@ -143,7 +143,8 @@ function* finishPlan(
   return { neededVersions, frame };
 }
 
-function revisionFilter(request: RangeRequest): ((version: KeyVersion) => boolean) | undefined {
+/** Returns the test for the bounds on revisions, or undefined if the request has none. */
+export function revisionFilter(request: RangeRequest): ((version: KeyVersion) => boolean) | undefined {
   if (!hasRevisionBounds(request)) return undefined;
   return ({ main, createRevision }) => isWithinRevisionBounds(request, { modRevision: main, createRevision });
 }
@@ -182,18 +183,4 @@ export function* sortVersions(versions: readonly KeyVersion[], request: RangeReq
       // Values are sorted after they are fetched. The service rejects other targets.
       return versions;
   }
-}
-
-function* sortByValue(
-  records: readonly Uint8Array[],
-  { sortOrder }: RangeRequest,
-  limit: number,
-): Slices<readonly Uint8Array[]> {
-  const sign = sortOrder === SortOrder.DESCEND ? -1 : 1;
-  const sortedRecords = yield* sortInSlices(
-    records,
-    (a, b) => sign * compareBytes(recordValue(a), recordValue(b)),
-    ({ length }) => keyUnits(length),
-  );
-  return sortedRecords.slice(0, limit);
 }

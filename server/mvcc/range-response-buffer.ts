@@ -1,11 +1,11 @@
 import { assert } from "../base/assert.ts";
 import { borrowBuffer, releaseBuffer, narrowBorrowedBuffer } from "../base/buffer-pool.ts";
 import type { Slices } from "../base/slices.ts";
-import { REVISION_BYTES } from "../backend/revision.ts";
-import { lengthDelimitedSize, WireReader, WireWriter } from "../proto/wire.ts";
-import type { KeyVersion } from "./key-version.ts";
+import { WireReader, WireWriter } from "../proto/wire.ts";
 import { SLICE_BYTES, writeRecords } from "./wire-response.ts";
 
+/** The tag of a record in a range response. */
+export const KVS_TAG = 0x12;
 /** The space before and after the records. It holds a response's header, or its `more` and `count` fields. */
 const MARGIN_BYTES = 64;
 
@@ -17,13 +17,11 @@ const MARGIN_BYTES = 64;
  */
 export class RangeResponseBuffer {
   readonly length: number;
-  readonly #tag: number;
   #writer: WireWriter | undefined;
 
-  /** Allocates space for the records of these versions, each as a field with the given tag. */
-  constructor(tag: number, versions: readonly KeyVersion[]) {
-    this.#tag = tag;
-    this.length = versions.reduce((sum, { rowBytes }) => sum + lengthDelimitedSize(rowBytes - REVISION_BYTES), 0);
+  /** Allocates space for records whose fields have this total length. */
+  constructor(length: number) {
+    this.length = length;
     this.#writer = new WireWriter(borrowBuffer(this.length + 2 * MARGIN_BYTES));
     this.#writer.raw(new Uint8Array(MARGIN_BYTES));
   }
@@ -45,7 +43,15 @@ export class RangeResponseBuffer {
   }
 
   add(records: readonly Uint8Array[]): Slices<void> {
-    return writeRecords(this.#requireWriter(), this.#tag, records);
+    return writeRecords(this.#requireWriter(), KVS_TAG, records);
+  }
+
+  /** Returns the writer with which the caller must write the next record, which has this length. */
+  beginRecord(length: number): WireWriter {
+    const writer = this.#requireWriter();
+    writer.byte(KVS_TAG);
+    writer.varint(length);
+    return writer;
   }
 
   /** Returns copies of the records. */

@@ -14,12 +14,13 @@ import { TINY_BYTES } from "../memory/client-limits.ts";
 import { RECORD_OVERHEAD_BYTES, recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
 import { decodeRecord } from "./record-codec.ts";
-import { RangeResponseBuffer } from "./range-response-buffer.ts";
+import { KVS_TAG, RangeResponseBuffer } from "./range-response-buffer.ts";
 import { recordsSize, WireResponse, writeRecords } from "./wire-response.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
 import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../proto/gen/rpc_pb.js";
 import { headerFieldSize, writeHeaderField } from "../proto/header-codec.ts";
-import { varintSize, WireWriter } from "../proto/wire.ts";
+import { lengthDelimitedSize, varintSize, WireWriter } from "../proto/wire.ts";
+import { REVISION_BYTES } from "../backend/revision.ts";
 
 /** The number of records whose values are stripped between two pauses. */
 const SLICE_RECORDS = 2000;
@@ -39,7 +40,7 @@ const ALWAYS_BUFFERED_RECORDS = 8192;
  */
 const KEYS_RESERVATION_BYTES = 1024 * 1024;
 const SAMPLED_RECORDS = 8;
-const TAG = { kvs: 0x12, more: 0x18, count: 0x20 } as const;
+const TAG = { kvs: KVS_TAG, more: 0x18, count: 0x20 } as const;
 
 /** The response to a range request. Its records are decoded only if `kvs` is accessed. */
 export class RangeWireResponse extends WireResponse implements RangeResponse {
@@ -141,17 +142,16 @@ export function* buildRangeResponse(
     return new RangeWireResponse({ ...frame, strip: undefined }, keys);
   }
   if (bytes > TINY_BYTES) yield bytes;
-  if (
-    !frame.strip &&
-    !frame.sortAndLimit &&
-    (bytes > MAX_POOLED_BYTES || shouldUseResponseBuffer(cache, neededVersions))
-  ) {
-    const responseBuffer = new RangeResponseBuffer(TAG.kvs, neededVersions);
+  if (frame.sortAndLimit)
+    return new RangeWireResponse(frame, yield* frame.sortAndLimit(fetchInBatches(cache, neededVersions, allowance)));
+  if (!frame.strip && (bytes > MAX_POOLED_BYTES || shouldUseResponseBuffer(cache, neededVersions))) {
+    const responseBuffer = new RangeResponseBuffer(
+      neededVersions.reduce((sum, { rowBytes }) => sum + lengthDelimitedSize(rowBytes - REVISION_BYTES), 0),
+    );
     for (const batch of fetchInBatches(cache, neededVersions, allowance)) yield* responseBuffer.add(yield* batch);
     return new RangeWireResponse(frame, responseBuffer);
   }
-  const records = yield* fetchRecords(cache, neededVersions, allowance);
-  return new RangeWireResponse(frame, frame.sortAndLimit ? yield* frame.sortAndLimit(records) : records);
+  return new RangeWireResponse(frame, yield* fetchRecords(cache, neededVersions, allowance));
 }
 
 /** Drops the values of each batch as it arrives, so a keys-only range needs memory for its keys and for one batch. */

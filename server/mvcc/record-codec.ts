@@ -1,9 +1,17 @@
 import { REVISION_BYTES } from "../backend/revision.ts";
+import type { KeyHistory } from "./key-history.ts";
 import type { KeyVersion } from "./key-version.ts";
 import type { LeaseId, Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import type { KeyValue } from "../proto/gen/kv_pb.js";
-import { bytesFieldSize, numberFieldSize, varintSize, WireReader, WireWriter } from "../proto/wire.ts";
+import {
+  bytesFieldSize,
+  lengthDelimitedSize,
+  numberFieldSize,
+  varintSize,
+  WireReader,
+  WireWriter,
+} from "../proto/wire.ts";
 import { WireError } from "../proto/wire-error.ts";
 
 /** The fields of a record other than its key and value. */
@@ -59,6 +67,25 @@ export function payloadBytes({ isTombstone, rowBytes, createRevision, main, vers
 /** Returns the `payloadBytes` of the version that a put creates. */
 export function putPayloadBytes({ key, value, lease }: Pick<KeyValue, "key" | "value" | "lease">): number {
   return bytesFieldSize(key) + bytesFieldSize(value) + numberFieldSize(lease);
+}
+
+/** Returns the size of what `writeKeyRecord` writes. */
+export function keyRecordSize(keyLength: number, { createRevision, main, version }: KeyVersion): number {
+  return lengthDelimitedSize(keyLength) + counterSize(createRevision) + counterSize(main) + counterSize(version);
+}
+
+/** Writes the fields of a record that the key index holds, which are all but the value and the lease. */
+export function writeKeyRecord(
+  writer: WireWriter,
+  history: KeyHistory,
+  { createRevision, main, version }: KeyVersion,
+): void {
+  writer.byte(TAG.key);
+  writer.varint(history.keyLength);
+  writer.position = history.copyKey(writer.buffer, writer.position);
+  writeCounter(writer, TAG.create, createRevision);
+  writeCounter(writer, TAG.mod, main);
+  writeCounter(writer, TAG.version, version);
 }
 
 /** Encodes the record of a deletion, which holds only the key. */

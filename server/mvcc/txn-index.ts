@@ -1,5 +1,5 @@
 import { must } from "../base/assert.ts";
-import type { ByteString } from "../base/byte-string.ts";
+import { bytesOf, type ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { LargeMap } from "../base/large-map.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
@@ -72,6 +72,10 @@ class ChangedKey implements KeyHistory {
     this.#newest = newest;
   }
 
+  get keyLength(): number {
+    return this.key.length;
+  }
+
   get isAlive(): boolean {
     return !this.#newest.isTombstone;
   }
@@ -82,6 +86,11 @@ class ChangedKey implements KeyHistory {
 
   get version(): number {
     return this.#newest.version;
+  }
+
+  copyKey(into: Uint8Array, offset: number): number {
+    into.set(bytesOf(this.key), offset);
+    return offset + this.key.length;
   }
 
   newest(): KeyVersion {

@@ -13,10 +13,17 @@ export class VersionCollector {
   count = 0;
   readonly #revision: Revision;
   readonly #filter: ((version: KeyVersion) => boolean) | undefined;
+  readonly #take: ((version: KeyVersion, history: KeyHistory) => void) | undefined;
   #remaining: number;
 
-  /** Versions that `filter` rejects are counted but not collected. */
-  constructor(revision: Revision, maxVersions: number, filter?: (version: KeyVersion) => boolean) {
+  /** Versions that `filter` rejects are counted but not collected. If `take` is given, it gets them in place of `versions`. */
+  constructor(
+    revision: Revision,
+    maxVersions: number,
+    filter?: (version: KeyVersion) => boolean,
+    take?: (version: KeyVersion, history: KeyHistory) => void,
+  ) {
+    this.#take = take;
     this.#filter = filter;
     this.#revision = revision;
     this.#remaining = maxVersions;
@@ -47,6 +54,7 @@ export class VersionCollector {
     this.count++;
     if (this.#filter?.(version) === false) return;
     this.#remaining--;
-    this.versions.push(version);
+    if (this.#take) this.#take(version, history);
+    else this.versions.push(version);
   };
 }

@@ -7,7 +7,7 @@ import type { CallAccount } from "../../memory/call-account.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 import { readPoint } from "../../mvcc/point-read.ts";
 import { planRange, unreservedPlanBytes, VERSION_BYTES } from "../../mvcc/range-plan.ts";
-import { buildRangeResponse } from "../../mvcc/range-wire-response.ts";
+import { buildRangeResponse, type RangeWireResponse } from "../../mvcc/range-wire-response.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
 import type { Operation } from "../../policy/total-by-account.ts";
 import type { Node } from "../../node/node.ts";
@@ -31,6 +31,8 @@ import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 import { writeWithinQuota, type GrowingCommand } from "../policy/write-within-quota.ts";
 import { write } from "../write.ts";
+import { isIndexOnly, readKeysOnly } from "../../mvcc/keys-only-range.ts";
+import type { Mvcc } from "../../mvcc/mvcc.ts";
 
 /** etcd's KV service. Reads are served from local state at one revision, and writes go through the Raft log. */
 export function kvService(
@@ -153,15 +155,20 @@ function executeRange(node: Node, request: RangeRequest, call: CallContext): Ran
 
 function* readAndEncode(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
   const { mvcc } = node.machine;
-  const planBytes = bytesBeforePlanning(consumer?.memory, [request]);
-  if (planBytes > 0) yield planBytes;
-  const plan = yield* planRange(mvcc, request);
-  if (planBytes > 0) consumer?.memory?.response.set(plan.neededVersions.length * VERSION_BYTES);
-  const response = completeHeader(node, yield* buildRangeResponse(mvcc, plan));
+  const read = isIndexOnly(mvcc, request) ? readKeysOnly(mvcc, request) : readRecords(mvcc, request, consumer?.memory);
+  const response = completeHeader(node, yield* read);
   // A range is encoded in place only if the transport holds a single copy of the response. Over HTTP, the JSON takes
   // several times the size of the message, so the encoded copy is counted against the memory budget too.
   yield* response.encode(consumer?.memory?.copies === 1);
   return response;
+}
+
+function* readRecords(mvcc: Mvcc, request: RangeRequest, memory: CallAccount | undefined): Fetching<RangeWireResponse> {
+  const planBytes = bytesBeforePlanning(memory, [request]);
+  if (planBytes > 0) yield planBytes;
+  const plan = yield* planRange(mvcc, request);
+  if (planBytes > 0) memory?.response.set(plan.neededVersions.length * VERSION_BYTES);
+  return yield* buildRangeResponse(mvcc, plan);
 }
 
 /** While responses wait for memory, a read reserves its plan first. Thousands of plans could otherwise wait unreserved. */

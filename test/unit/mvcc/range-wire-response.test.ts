@@ -13,6 +13,7 @@ import type { RangeFrame } from "../../../server/mvcc/range-plan.ts";
 import { RangeRequestSchema, RangeResponseSchema, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { BATCH_BYTES } from "../../../server/mvcc/fetching.ts";
 import { bytes as utf8, TestMachine, text } from "../../support/storage/test-machine.ts";
+import { recordsSize } from "../../../server/mvcc/wire-response.ts";
 
 const encode = wireResponseEncoder(RangeResponseSchema);
 const counter = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 40 }));
@@ -59,10 +60,7 @@ describe("a range response", () => {
     fc.assert(
       fc.property(frame, fc.array(record), (anyFrame, records) => {
         const rangeFrame = { ...anyFrame, strip: undefined };
-        const buffer = new RangeResponseBuffer(
-          0x12,
-          records.map(({ length }) => ({ rowBytes: 17 + length })),
-        );
+        const buffer = new RangeResponseBuffer(recordsSize(records));
         runToCompletion(buffer.add(records));
         const response = new RangeWireResponse(rangeFrame, buffer);
         runToCompletion(response.encode(true));
@@ -163,8 +161,9 @@ function build(records, frameFields = {}, isCached = true) {
   return { response: step.value, reservations };
 }
 
-function* lastThree(records) {
-  yield;
+function* lastThree(batches) {
+  const records = [];
+  for (const batch of batches) records.push(...(yield* batch));
   return records.slice(-3).toReversed();
 }
 
