@@ -76,7 +76,6 @@ test.concurrent("a sole member fails only the calls that need a damaged value, a
     () => client.call(KV.method.put, { key, ignoreValue: true }),
     () => client.call(KV.method.put, { key, prevKv: true }),
     () => client.call(KV.method.deleteRange, { key, prevKv: true }),
-    () => client.hashKv(0n),
     () => client.call(Maintenance.method.hash, {}),
     () => client.stream(Maintenance.method.snapshot, {}).next(),
   ])

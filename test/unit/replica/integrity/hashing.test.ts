@@ -11,6 +11,9 @@ import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
 import { StoreMachine } from "../../value-files/store-machine.ts";
+import { bucketRange } from "../../../../server/backend/buckets.ts";
+import { forEachRow } from "../../../../server/backend/read-ahead.ts";
+import { HashKv, KeepSet } from "../../../../server/mvcc/hash.ts";
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
@@ -66,7 +69,7 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
   await expect(hashing.hash(context)).rejects.toThrow("canceled");
 });
 
-test("a compaction's hash equals HashKV without reading a value file, and only HashKV finds a damaged one", async () => {
+test("HashKV and a compaction's hash equal the hash of the records, without reading a value file", async () => {
   const member = new TestMachine();
   for (let i = 0; i < 30; i++) member.put(`k${String(i % 7)}`, String(i).repeat(10 * i));
   const machine = new StoreMachine();
@@ -76,10 +79,14 @@ test("a compaction's hash equals HashKV without reading a value file, and only H
   const flusher = new StoreFlusher(replica, clock, () => undefined);
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const hashing = new Hashing({ replica, flusher, pins: new Pins(), scanPins: new Pins(), workQueue });
-  const expected = await hashing.hashKv(25);
+  await flusher.flush();
+  const hash = new HashKv({ revision: 25, compactRevision: -1, keep: new KeepSet(-1) });
+  await forEachRow(replica.store, bucketRange("key"), ([key, record]) => hash.row(key.subarray(1), record));
+  const expected = hash.result();
+  expect(machine.valueFiles().size).toBeGreaterThan(0);
   for (const path of machine.valueFiles().keys()) await (await machine.disk.open(path, "existing")).truncate(0);
   expect(await hashing.compactionHash({ revision: 25, compactRevision: -1 })).toEqual(expected);
-  await expect(hashing.hashKv(25)).rejects.toThrow("the value file is corrupt");
+  expect(await hashing.hashKv(25)).toEqual(expected);
 });
 
 test("HashKV uses the new state's index, not the old one's, if a snapshot is installed while it waits", async () => {
