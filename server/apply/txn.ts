@@ -14,6 +14,7 @@ import { responseOp, type TxnResponseCache } from "./txn-response-cache.ts";
 import type { RangeAllowance } from "./range-allowance.ts";
 import { TxnWireResponse } from "./txn-wire-response.ts";
 import { checkPut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
+import { resolveAll } from "../mvcc/resolve-all.ts";
 
 /** The branch that a txn takes, and the paths of the txns nested in that branch, keyed by their position in it. */
 export interface TxnPath {
@@ -82,23 +83,28 @@ export function* executeTxn(
 /** Executes a txn that contains only ranges against the given view. */
 export function* readTxn(
   view: RangeView,
-  { records, pace, allowance }: Pick<TxnContext, "records" | "pace" | "allowance">,
+  context: Pick<TxnContext, "records" | "pace" | "allowance">,
   request: TxnRequest,
   path: TxnPath,
 ): Fetching<TxnResponse> {
-  const responses: ResponseOp[] = [];
-  for (const { request: operation } of branch(request, path.isSuccess)) {
-    if (operation.case !== "requestRange") responses.push(responseOp({ case: undefined }));
-    else {
-      allowance.check();
-      const plan = yield* planRange(view, operation.value);
-      allowance.spend(plan);
-      const value = yield* buildRangeResponse(records, plan);
-      responses.push(responseOp({ case: "responseRange", value }));
-    }
-    if (pace.shouldYield()) yield;
-  }
+  const parts = branch(request, path.isSuccess).map(({ request: operation }): Deferred<ResponseOp> =>
+    operation.case === "requestRange"
+      ? { make: () => readRangeOp(view, context, operation.value) }
+      : resolvedDeferred(responseOp({ case: undefined })),
+  );
+  const responses = yield* resolveAll(parts, context.pace);
   return new TxnWireResponse(path.isSuccess, responses, revisionHeader(view.currentRevision));
+}
+
+function* readRangeOp(
+  view: RangeView,
+  { records, allowance }: Pick<TxnContext, "records" | "allowance">,
+  request: RangeRequest,
+): Fetching<ResponseOp> {
+  allowance.check();
+  const plan = yield* planRange(view, request);
+  allowance.spend(plan);
+  return responseOp({ case: "responseRange", value: yield* buildRangeResponse(records, plan) });
 }
 
 /** Checks whether both branches contain only ranges. Such a txn does not need to go through the log. */
@@ -197,10 +203,5 @@ function* combineResponses(
   { pace, allowance }: TxnContext,
 ): Fetching<TxnResponse> {
   allowance.check();
-  const responses: ResponseOp[] = [];
-  for (const part of parts) {
-    responses.push("value" in part ? part.value : yield* part.make());
-    if (pace.shouldYield()) yield;
-  }
-  return new TxnWireResponse(succeeded, responses);
+  return new TxnWireResponse(succeeded, yield* resolveAll(parts, pace));
 }
