@@ -11,6 +11,8 @@ import { patchSessions } from "./patch-sessions.ts";
 
 /** How long a channel may try to connect before it starts again on a new connection. */
 const MAX_CONNECT_MS = 10_000;
+/** HTTP/2's default of 64 KiB would make a large response wait for a round trip after each such part. */
+const WINDOW_BYTES = 1024 * 1024;
 
 /**
  * Creates a gRPC client that abandons a connection attempt after `maxConnectMs`. grpc-js has no such limit. If a Service
@@ -25,6 +27,7 @@ export function redialingClient(
   // The shared pool would give the hanging connection to the next channel.
   const channelOptions = {
     ...options,
+    "grpc-node.flow_control_window": WINDOW_BYTES,
     "grpc.primary_user_agent": patchSessions(),
     "grpc.use_local_subchannel_pool": 1,
   };

@@ -19,6 +19,13 @@ export function decodePut(bytes: Uint8Array): PutRequest {
   return tryFastDecode(bytes, readPut) ?? decodeRequest(PutRequestSchema, bytes);
 }
 
+/** Encodes an etcdserverpb.PutRequest. */
+export function encodePut(put: PutRequest): Buffer {
+  const bytes = Buffer.allocUnsafe(putSize(put));
+  writePut(new WireWriter(bytes), put);
+  return bytes;
+}
+
 /** Encodes an etcdserverpb.PutResponse. */
 export function encodePutResponse(response: PutResponse): Uint8Array {
   const { header, prevKv } = response;

@@ -1,7 +1,7 @@
 import { decodeRequest } from "./decode-request.ts";
 import { RangeRequestSchema, type RangeRequest } from "./gen/rpc_pb.js";
 import { tryFastDecode } from "./try-fast-decode.ts";
-import { bytesFieldSize, enumFieldSize, numberFieldSize, type WireReader, type WireWriter } from "./wire.ts";
+import { bytesFieldSize, enumFieldSize, numberFieldSize, type WireReader, WireWriter } from "./wire.ts";
 
 const TAG = {
   key: 0x0a,
@@ -58,6 +58,13 @@ export function readRange(reader: WireReader): RangeRequest | undefined {
     else return undefined;
   }
   return range;
+}
+
+/** Encodes an etcdserverpb.RangeRequest to the same bytes as the generated codec. */
+export function encodeRange(range: RangeRequest): Buffer {
+  const bytes = Buffer.allocUnsafe(rangeSize(range));
+  writeRange(new WireWriter(bytes), range);
+  return bytes;
 }
 
 /** Returns the encoded size of a range request, without tag or length. */

@@ -2,13 +2,14 @@ import { create } from "@bufbuild/protobuf";
 import { messageOf } from "../base/message-of.ts";
 import type { Logger } from "../ports/logger.ts";
 import type { Metrics } from "../ports/metrics.ts";
-import { Cluster, KV, Lease, RangeRequestSchema, Watch } from "../proto/gen/rpc_pb.js";
+import { Cluster, Lease, RangeRequestSchema, Watch, type WatchResponse } from "../proto/gen/rpc_pb.js";
+import { encodeWatchResponse } from "../proto/watch-codec.ts";
 import { bindService, type BoundMethod } from "../rpc/service.ts";
 import { pause } from "../timers/pause.ts";
 import { clusterProxy } from "./services/cluster-proxy.ts";
 import { forwardedServices } from "./services/forwarded-services.ts";
 import { KeyNamespace } from "./keys/key-namespace.ts";
-import { kvProxy } from "./services/kv-proxy.ts";
+import { bindKvProxy, kvProxy } from "./services/kv-proxy.ts";
 import { LeaderWatch } from "./upstream/leader-watch.ts";
 import { leaseProxy } from "./services/lease-proxy.ts";
 import { leasingKv, type LeasingKv } from "./leasing/leasing-kv.ts";
@@ -17,7 +18,7 @@ import { ProxyRegistry, type RegisteredProxy } from "./services/proxy-registry.t
 import { RevisionOrder } from "./upstream/revision-order.ts";
 import { sessionLeases, type SessionLeases } from "./upstream/session-leases.ts";
 import { NO_ORIGIN, type Upstream } from "./upstream/upstream.ts";
-import { upstreamKv, type UpstreamKv } from "./upstream/upstream-kv.ts";
+import { relayingKv, upstreamKv, type UpstreamKv } from "./upstream/upstream-kv.ts";
 import { upstreamWatches } from "./upstream/upstream-watch.ts";
 import { watchProxy } from "./watch/watch-proxy.ts";
 import { WatchRanges } from "./watch/watch-ranges.ts";
@@ -70,11 +71,13 @@ export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   const leasing = createLeasing(options, kv, leases, namespace);
   const clientKv = leasing?.kv ?? kv;
   const registry = self && group && new ProxyRegistry({ leases, kv: clientKv, openWatch, logger, self, ...group });
-  const { service, counts } = kvProxy(clientKv);
+  const { service, counts } = kvProxy(namespace || order || leasing ? clientKv : relayingKv(upstream));
   registerProxyMetrics(metrics, counts, ranges);
   const methods = [
-    ...bindService(KV, service),
-    ...bindService(Watch, watchProxy({ ranges, kv, leader, logger })),
+    ...bindKvProxy(service),
+    ...bindService(Watch, watchProxy({ ranges, kv, leader, logger }), {
+      "/etcdserverpb.Watch/Watch": { encode: (response) => encodeWatchResponse(response as WatchResponse) },
+    }),
     ...bindService(Lease, leaseProxy({ upstream, namespace, leader })),
     ...bindService(Cluster, clusterProxy({ upstream, self, proxies: () => registry?.proxies ?? [] })),
     ...forwardedServices(upstream),

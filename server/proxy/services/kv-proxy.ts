@@ -1,12 +1,24 @@
-import type { KV, RequestOp, TxnRequest, TxnResponse } from "../../proto/gen/rpc_pb.js";
-import type { Implementation } from "../../rpc/service.ts";
+import { toBinary, type DescMessage } from "@bufbuild/protobuf";
+import {
+  DeleteRangeResponseSchema,
+  KV,
+  PutResponseSchema,
+  RangeResponseSchema,
+  type RequestOp,
+  type TxnRequest,
+  type TxnResponse,
+} from "../../proto/gen/rpc_pb.js";
+import { decodeTxn } from "../../proto/nested-requests.ts";
+import { decodePut } from "../../proto/put-codec.ts";
+import { decodeRange } from "../../proto/range-codec.ts";
+import { bindService, type BoundMethod, type Implementation } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import { tokenOf } from "../../rpc/token-of.ts";
 import { changedByTxn } from "../keys/changed-keys.ts";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
 import { RangeCache, type PendingRange } from "./range-cache.ts";
 import type { Origin } from "../upstream/upstream.ts";
-import type { UpstreamKv } from "../upstream/upstream-kv.ts";
+import type { RelayingKv } from "../upstream/upstream-kv.ts";
 
 /** The statistics of the range cache. */
 export interface CacheCounts {
@@ -15,9 +27,11 @@ export interface CacheCounts {
   readonly keys: number;
 }
 
+type KvService = RelayingKv & Pick<Implementation<typeof KV>, "rangeStream">;
+
 /** The KV service of a proxy and the statistics of its cache. */
 export interface KvProxy {
-  readonly service: Implementation<typeof KV>;
+  readonly service: KvService;
   readonly counts: CacheCounts;
 }
 
@@ -25,7 +39,7 @@ export interface KvProxy {
  * Creates the proxy's KV service. It forwards requests to the cluster, and serves serializable reads from a cache of
  * earlier responses when it can.
  */
-export function kvProxy(kv: UpstreamKv): KvProxy {
+export function kvProxy(kv: RelayingKv): KvProxy {
   const cache = new RangeCache();
   const counts = {
     hits: 0,
@@ -34,7 +48,7 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
       return cache.size;
     },
   };
-  const service: Implementation<typeof KV> = {
+  const service: KvService = {
     async range(request, call) {
       if (!mayCache(call)) return kv.range(request, call);
       if (request.serializable) {
@@ -77,6 +91,20 @@ export function kvProxy(kv: UpstreamKv): KvProxy {
     },
   };
   return { service, counts };
+}
+
+/** Binds the service with encoders that accept relayed responses. */
+export function bindKvProxy(service: KvService): readonly BoundMethod[] {
+  return bindService(KV, service as Implementation<typeof KV>, {
+    "/etcdserverpb.KV/Range": { decode: decodeRange, encode: relayedEncoder(RangeResponseSchema) },
+    "/etcdserverpb.KV/Put": { decode: decodePut, encode: relayedEncoder(PutResponseSchema) },
+    "/etcdserverpb.KV/DeleteRange": { encode: relayedEncoder(DeleteRangeResponseSchema) },
+    "/etcdserverpb.KV/Txn": { decode: decodeTxn },
+  });
+}
+
+function relayedEncoder(schema: DescMessage): (response: unknown) => Uint8Array {
+  return (response) => (response instanceof Uint8Array ? response : toBinary(schema, response as never));
 }
 
 /** Only the cluster knows whether a token's user may still read the keys. */

@@ -1,9 +1,10 @@
-import { toBinary } from "@bufbuild/protobuf";
-import { byteString } from "../../base/byte-string.ts";
+import { byteString, type ByteString } from "../../base/byte-string.ts";
 import { DomainError } from "../../base/domain-error.ts";
-import { RangeRequestSchema, type RangeRequest, type RangeResponse } from "../../proto/gen/rpc_pb.js";
+import type { RangeRequest, RangeResponse } from "../../proto/gen/rpc_pb.js";
+import { encodeRange } from "../../proto/range-codec.ts";
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import { spanOf, spansOverlap, type KeySpan } from "../keys/key-span.ts";
+import type { Relayed } from "../upstream/upstream-kv.ts";
 
 /**
  * The maximum number of cached responses (etcd's DefaultMaxEntries). The least recently used response is evicted first.
@@ -11,15 +12,14 @@ import { spanOf, spansOverlap, type KeySpan } from "../keys/key-span.ts";
 const MAX_ENTRIES = 2048;
 
 interface Entry extends KeySpan {
-  readonly response: RangeResponse;
-  /** Whether the read specified a revision, so that later writes do not affect it. */
-  readonly hasFixedRevision: boolean;
+  readonly id: string;
+  readonly response: Relayed<RangeResponse>;
 }
 
 /** A range request in flight whose response may be cached. The caller must always call `discard`. */
 export interface PendingRange {
   /** Caches the response, unless its keys were invalidated while the request was in flight. */
-  store(response: RangeResponse): void;
+  store(response: Relayed<RangeResponse>): void;
   /** Stops tracking the request. Has no effect after `store`. */
   discard(): void;
 }
@@ -32,6 +32,11 @@ export interface PendingRange {
  */
 export class RangeCache {
   readonly #entries = new Map<string, Entry>();
+  /**
+   * The entries that a write can outdate, by their key if they have only one, and otherwise under undefined. A put
+   * therefore need not search the whole cache.
+   */
+  readonly #byKey = new Map<ByteString | undefined, Set<Entry>>();
   readonly #pending = new Set<KeySpan & { isStale: boolean }>();
   readonly #maxEntries: number;
   #compactedRevision = -1n;
@@ -48,10 +53,10 @@ export class RangeCache {
    * Returns the cached response, or undefined on a miss. Throws a `compacted` error for a compacted revision, as the
    * cluster would.
    */
-  get(request: RangeRequest): RangeResponse | undefined {
+  get(request: RangeRequest): Relayed<RangeResponse> | undefined {
     const id = cacheKey(request);
     if (request.revision > 0n && request.revision < this.#compactedRevision) {
-      this.#entries.delete(id);
+      this.#remove(this.#entries.get(id));
       throw new DomainError("compacted");
     }
     const entry = this.#entries.get(id);
@@ -69,7 +74,7 @@ export class RangeCache {
     return {
       store: (response) => {
         this.#pending.delete(pending);
-        if (!pending.isStale) this.#add(request, response);
+        if (!pending.isStale) this.#add(request, pending, response);
       },
       discard: () => {
         this.#pending.delete(pending);
@@ -81,8 +86,9 @@ export class RangeCache {
   invalidate(keys: KeyInterval): void {
     const changed = spanOf(keys);
     for (const pending of this.#pending) if (spansOverlap(pending, changed)) pending.isStale = true;
-    for (const [id, entry] of this.#entries)
-      if (!entry.hasFixedRevision && spansOverlap(entry, changed)) this.#entries.delete(id);
+    const key = onlyKey(changed);
+    for (const group of key === undefined ? this.#byKey.values() : [this.#byKey.get(key), this.#byKey.get(undefined)])
+      for (const entry of group ?? []) if (spansOverlap(entry, changed)) this.#remove(entry);
   }
 
   /** Records a compaction. Reads below this revision fail afterwards. */
@@ -90,18 +96,31 @@ export class RangeCache {
     if (revision > this.#compactedRevision) this.#compactedRevision = revision;
   }
 
-  #add(request: RangeRequest, response: RangeResponse): void {
+  #add(request: RangeRequest, { from, to }: KeySpan, response: Relayed<RangeResponse>): void {
     const hasFixedRevision = request.revision !== 0n;
     if (hasFixedRevision && request.revision <= this.#compactedRevision) return;
     const id = cacheKey(request);
-    this.#entries.delete(id);
-    this.#entries.set(id, { ...spanOf(request), response, hasFixedRevision });
-    if (this.#entries.size <= this.#maxEntries) return;
-    for (const oldest of this.#entries.keys()) {
-      this.#entries.delete(oldest);
-      return;
-    }
+    const entry = { id, from, to, response };
+    this.#remove(this.#entries.get(id));
+    this.#entries.set(id, entry);
+    const key = onlyKey(entry);
+    // Later writes do not affect a read at a fixed revision.
+    if (!hasFixedRevision) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set()).add(entry));
+    if (this.#entries.size > this.#maxEntries) this.#remove(this.#entries.values().next().value);
   }
+
+  #remove(entry: Entry | undefined): void {
+    if (!entry) return;
+    this.#entries.delete(entry.id);
+    const key = onlyKey(entry);
+    const group = this.#byKey.get(key);
+    if (group?.delete(entry) === true && group.size === 0) this.#byKey.delete(key);
+  }
+}
+
+/** Returns a span's key if it has exactly one. */
+function onlyKey({ from, to }: KeySpan): ByteString | undefined {
+  return to?.length === from.length + 1 && to.endsWith("\0") && to.startsWith(from) ? from : undefined;
 }
 
 /**
@@ -109,5 +128,5 @@ export class RangeCache {
  * a linearizable read can also serve a serializable read.
  */
 function cacheKey(request: RangeRequest): string {
-  return byteString(toBinary(RangeRequestSchema, { ...request, serializable: true }));
+  return byteString(encodeRange({ ...request, serializable: true }));
 }

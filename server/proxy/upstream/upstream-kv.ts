@@ -1,3 +1,5 @@
+import { plainBytes } from "../../base/bytes.ts";
+import { methodCodec } from "../../client/calls.ts";
 import {
   KV,
   type CompactionRequest,
@@ -11,6 +13,8 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from "../../proto/gen/rpc_pb.js";
+import { encodePut } from "../../proto/put-codec.ts";
+import { encodeRange } from "../../proto/range-codec.ts";
 import { changedByTxn } from "../keys/changed-keys.ts";
 import type { KeyNamespace } from "../keys/key-namespace.ts";
 import type { RevisionOrder } from "./revision-order.ts";
@@ -26,6 +30,29 @@ export interface UpstreamKv {
   deleteRange(request: DeleteRangeRequest, origin: Origin): Promise<DeleteRangeResponse>;
   txn(request: TxnRequest, origin: Origin): Promise<TxnResponse>;
   compact(request: CompactionRequest, origin: Origin): Promise<CompactionResponse>;
+}
+
+/** A response, or its encoding if the proxy has no reason to decode it. */
+export type Relayed<Response> = Response | Uint8Array;
+
+/** A KV whose responses go straight to the proxy's clients. */
+export interface RelayingKv extends Pick<UpstreamKv, "txn" | "compact"> {
+  range(request: RangeRequest, origin: Origin): Promise<Relayed<RangeResponse>>;
+  put(request: PutRequest, origin: Origin): Promise<Relayed<PutResponse>>;
+  deleteRange(request: DeleteRangeRequest, origin: Origin): Promise<Relayed<DeleteRangeResponse>>;
+}
+
+/** Creates a KV that passes the cluster's responses on unchanged. The cache needs those of transactions decoded. */
+export function relayingKv(upstream: Upstream): RelayingKv {
+  const range = { ...methodCodec(KV.method.range), encode: encodeRange, decode: plainBytes };
+  const put = { ...methodCodec(KV.method.put), encode: encodePut, decode: plainBytes };
+  const deleteRange = { ...methodCodec(KV.method.deleteRange), decode: plainBytes };
+  return {
+    ...upstreamKv(upstream, undefined, undefined),
+    range: (request, origin) => upstream.call(range, request, origin),
+    put: (request, origin) => upstream.call(put, request, origin),
+    deleteRange: (request, origin) => upstream.call(deleteRange, request, origin),
+  };
 }
 
 /**

@@ -2,7 +2,7 @@ import type { DescMessage, DescMethod, MessageShape } from "@bufbuild/protobuf";
 import { Metadata } from "@grpc/grpc-js";
 import { must } from "../../base/assert.ts";
 import { iterateResponses, toRpcError } from "../../client/iterate-responses.ts";
-import { methodCodec, type Codec } from "../../client/calls.ts";
+import { methodCodec } from "../../client/calls.ts";
 import { mayRetry } from "../../client/retry.ts";
 import type { CallContext } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
@@ -86,12 +86,20 @@ export class Upstream {
    * Makes a unary call with retries. A read is retried on each endpoint in turn. A write is retried only if it cannot
    * have taken effect: it was never sent, or a learner rejected it.
    */
-  async unary<I extends DescMessage, O extends DescMessage>(
+  unary<I extends DescMessage, O extends DescMessage>(
     method: Method<"unary", I, O>,
     request: MessageShape<I>,
     origin: Origin = NO_ORIGIN,
   ): Promise<MessageShape<O>> {
-    const codec = methodCodec(method);
+    return this.call(methodCodec(method), request, origin);
+  }
+
+  /** Works like `unary`, with the caller's own codec. */
+  async call<Request, Response>(
+    codec: UnaryCodec<Request, Response>,
+    request: Request,
+    origin: Origin,
+  ): Promise<Response> {
     const cancellation = trackCancellation(origin);
     for (let attempt = 1; ; attempt++) {
       const channel = await this.#pickChannel();
@@ -185,17 +193,23 @@ function trackCancellation(origin: Origin): Cancellation {
   return cancellation;
 }
 
-function callOnce<I extends DescMessage, O extends DescMessage>(
+interface UnaryCodec<Request, Response> {
+  readonly path: string;
+  readonly encode: (request: Request) => Buffer;
+  readonly decode: (bytes: Buffer) => Response;
+}
+
+function callOnce<Request, Response>(
   { grpc }: UpstreamChannel,
-  { path, encode, decode }: Codec<I, O>,
-  request: MessageShape<I>,
+  { path, encode, decode }: UnaryCodec<Request, Response>,
+  request: Request,
   metadata: Metadata,
   cancellation: Cancellation,
-): Promise<MessageShape<O>> {
+): Promise<Response> {
   return new Promise((resolve, reject) => {
     const call = grpc.makeUnaryRequest(path, encode, decode, request, metadata, (error, response) => {
       if (error) reject(toRpcError(error));
-      else resolve(response as MessageShape<O>);
+      else resolve(response as Response);
     });
     cancellation.cancel = () => {
       call.cancel();

@@ -3,7 +3,6 @@ import {
   RangeRequestSchema,
   ResponseHeaderSchema,
   WatchCreateRequest_FilterType as FilterType,
-  WatchResponseSchema,
   type Watch,
   type WatchCreateRequest,
   type WatchRequest,
@@ -21,7 +20,7 @@ import type { LeaderWatch } from "../upstream/leader-watch.ts";
 import { originWith } from "../upstream/upstream.ts";
 import type { UpstreamKv } from "../upstream/upstream-kv.ts";
 import type { WatchRanges } from "./watch-ranges.ts";
-import { WatchReceiver } from "./watch-receiver.ts";
+import { WatchReceiver, type WatchNotification } from "./watch-receiver.ts";
 
 /**
  * The maximum number of responses that are queued for a client that is not reading them. Beyond this limit, the proxy
@@ -127,7 +126,7 @@ class ProxyWatchStream {
     if (this.#isClosed) return;
     if (refusal !== undefined) {
       const header = create(ResponseHeaderSchema);
-      this.#push({ header, watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason: refusal });
+      this.#push(NO_WATCH_ID, { header, created: true, canceled: true, cancelReason: refusal });
       return;
     }
     const id = request.watchId === 0n ? this.#allocateId() : request.watchId;
@@ -140,7 +139,7 @@ class ProxyWatchStream {
     };
     const receiver = new WatchReceiver(options, (notification) => {
       if (notification.canceled) this.#receivers.delete(id);
-      this.#push({ ...notification, watchId: id });
+      this.#push(id, notification);
     });
     this.#receivers.set(id, receiver);
     this.#dependencies.ranges.add(request, receiver, tokenOf(this.#call));
@@ -152,7 +151,7 @@ class ProxyWatchStream {
     this.#receivers.delete(id);
     this.#dependencies.ranges.remove(receiver);
     const header = receiver.lastHeader ?? create(ResponseHeaderSchema);
-    this.#push({ header, watchId: id, canceled: true });
+    this.#push(id, { header, canceled: true });
   }
 
   #validateRequest({ key, rangeEnd, startRevision, watchId }: WatchCreateRequest): string | undefined {
@@ -189,9 +188,29 @@ class ProxyWatchStream {
     return this.#nextId++;
   }
 
-  #push(fields: Parameters<typeof create<typeof WatchResponseSchema>>[1] & { events?: WatchResponse["events"] }): void {
+  #push(
+    watchId: bigint,
+    {
+      header,
+      created = false,
+      canceled = false,
+      compactRevision = 0n,
+      cancelReason = "",
+      events = [],
+    }: Partial<WatchNotification>,
+  ): void {
     if (this.#isClosed) return;
-    const response = create(WatchResponseSchema, fields);
+    const response: WatchResponse = {
+      $typeName: "etcdserverpb.WatchResponse",
+      header,
+      watchId,
+      created,
+      canceled,
+      compactRevision,
+      cancelReason,
+      fragment: false,
+      events,
+    };
     const isFull = this.#queue.length >= MAX_QUEUED_RESPONSES || this.#queuedBytes > MAX_QUEUED_BYTES;
     const bytes = this.#countNewBytes(response);
     this.#queue.push({ response, bytes });

@@ -72,10 +72,17 @@ export class WatchReceiver {
   }
 
   #applyPrevKvOption(event: Event): Event {
-    if (this.#options.includePrevKv || !event.prevKv) return event;
-    const { prevKv: _prevKv, ...rest } = event;
-    return rest;
+    return this.#options.includePrevKv || !event.prevKv ? event : withoutPrevKv(event);
   }
+}
+
+/** All watchers share an event's copy without `prevKv`, and with it the encoding that the codec keeps on that copy. */
+const copies = new WeakMap<Event, Event>();
+
+function withoutPrevKv(event: Event): Event {
+  const copy = copies.get(event) ?? { $typeName: event.$typeName, type: event.type, kv: event.kv };
+  copies.set(event, copy);
+  return copy;
 }
 
 /** Checks whether a response is only a progress notification. */
