@@ -91,6 +91,8 @@ export function callMetrics(
 /** The counters of one method. They are plain numbers, because every call updates them several times. */
 class MethodCounts {
   readonly labels: Readonly<Record<string, string>>;
+  /** The labels of `handled`. */
+  readonly codeLabels: readonly Readonly<Record<string, string>>[];
   readonly streamApi: string | undefined;
   started = 0;
   /** The number of completed calls, indexed by status code. */
@@ -103,7 +105,8 @@ class MethodCounts {
 
   constructor({ service, name, kind }: CountedMethod) {
     // Labels are in alphabetical order, here and below, because Go writes them that way and scripts rely on it.
-    this.labels = { grpc_method: name, grpc_service: service, grpc_type: TYPES[kind] };
+    this.labels = Object.freeze({ grpc_method: name, grpc_service: service, grpc_type: TYPES[kind] });
+    this.codeLabels = CODES.map((code) => Object.freeze({ grpc_code: code, ...this.labels }));
     this.streamApi = STREAM_APIS[name];
   }
 
@@ -170,8 +173,8 @@ function register(
   );
 }
 
-function handledSamples({ labels, handled }: MethodCounts): readonly LabeledValue[] {
-  return CODES.map((code, index) => ({ labels: { grpc_code: code, ...labels }, value: handled[index] ?? 0 }));
+function handledSamples({ codeLabels, handled }: MethodCounts): readonly LabeledValue[] {
+  return codeLabels.map((labels, index) => ({ labels, value: handled[index] ?? 0 }));
 }
 
 /**

@@ -6,7 +6,9 @@ type Labels = Readonly<Record<string, string | number>>;
 
 /** One line of the Prometheus text format. `metricName` defaults to the name of its metric. */
 export interface Sample {
-  readonly labels: Labels;
+  readonly labels?: Labels;
+  /** Labels that follow `labels`. The registry formats each such object only once, so it must never change. */
+  readonly sharedLabels?: Labels;
   readonly value: number;
   readonly metricName?: string;
 }
@@ -21,13 +23,17 @@ export interface CallbackMetric {
 
 /** Registers a callback metric. The registry needs only a metric's description and its `get` method. */
 export function registerCallbackMetric(registry: Registry, { read, ...metric }: CallbackMetric): void {
-  const get = async () => ({ ...metric, values: await read(), aggregator: "sum" });
+  const { name, help, type } = metric;
+  const get = async () => ({ name, help, type, values: await read(), aggregator: "sum" });
   registry.registerMetric({ ...metric, get } as unknown as Metric);
 }
 
 /** Converts a single value or a list of labeled values to samples. */
 export function toSamples(values: number | readonly LabeledValue[]): readonly Sample[] {
-  return typeof values === "number" ? [{ labels: {}, value: values }] : values;
+  if (typeof values === "number") return [{ value: values }];
+  return values.map(({ labels, value }) =>
+    Object.isFrozen(labels) ? { sharedLabels: labels, value } : { labels, value },
+  );
 }
 
 /** Converts distributions to the bucket, sum and count samples of a histogram. */
@@ -35,12 +41,15 @@ export function histogramSamples(name: string, series: readonly LabeledDistribut
   return series.flatMap(({ labels, distribution }) => distributionSamples(name, labels, distribution));
 }
 
+const boundLabels = new Map<string | number, Labels>();
+
 function distributionSamples(name: string, labels: Labels, { bounds, cumulative, count, sum }: Distribution): Sample[] {
-  const bucket = (le: string | number, value: number): Sample => ({
-    metricName: `${name}_bucket`,
-    labels: { ...labels, le },
-    value,
-  });
+  const metricName = `${name}_bucket`;
+  const bucket = (le: string | number, value: number): Sample => {
+    const sharedLabels = boundLabels.get(le) ?? { le };
+    boundLabels.set(le, sharedLabels);
+    return { metricName, labels, sharedLabels, value };
+  };
   return [
     ...bounds.map((bound, index) => bucket(bound, cumulative[index] ?? 0)),
     bucket("+Inf", count),

@@ -84,10 +84,10 @@ function prefixed(prefix: string): (definition: MetricDefinition) => MetricDefin
 
 let cachedStats: RuntimeStats | undefined;
 
-/** Reads the statistics and caches them until the next microtask, because a scrape reads each metric separately. */
+/** Reads the statistics and caches them for this event-loop iteration, because a scrape awaits each metric separately. */
 function readRuntimeStats(): RuntimeStats {
   if (cachedStats) return cachedStats;
-  queueMicrotask(() => {
+  setImmediate(() => {
     cachedStats = undefined;
   });
   return (cachedStats = {

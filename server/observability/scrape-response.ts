@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
 import { promisify } from "node:util";
-import { gzip } from "node:zlib";
+import { constants, gzip } from "node:zlib";
 
 /** Metrics in the Prometheus text format, and their content type. */
 export interface MetricsText {
@@ -30,7 +30,7 @@ export async function scrapeResponse(metrics: MetricsText, request: IncomingHttp
 }
 
 function compress(metrics: MetricsText): Promise<Uint8Array> {
-  const body = compressed.get(metrics) ?? promisify(gzip)(metrics.text);
+  const body = compressed.get(metrics) ?? promisify(gzip)(metrics.text, { level: constants.Z_BEST_SPEED });
   compressed.set(metrics, body);
   return body;
 }

@@ -2,6 +2,7 @@ import type { Distribution } from "../base/distribution.ts";
 
 /** The labels and the value of one series of a metric. */
 export interface LabeledValue {
+  /** Freeze an object that every scrape returns again. It is then formatted only once. */
   readonly labels: Readonly<Record<string, string>>;
   readonly value: number;
 }

@@ -16,7 +16,7 @@ export interface CheckResult {
 }
 
 const HEALTHY: CheckResult = { isHealthy: true, reason: "" };
-const HEALTH_KEY = new TextEncoder().encode("health");
+const HEALTH_READ = create(RangeRequestSchema, { key: new TextEncoder().encode("health"), limit: 1n });
 /** Ends a check's read when the member becomes impaired. */
 const HEALTH_REDIRECTION = { refuse: (): DomainError => new DomainError("impaired") };
 
@@ -89,7 +89,7 @@ async function checkRead(node: Node, isSerializable: boolean): Promise<CheckResu
       else throw HEALTH_REDIRECTION.refuse();
     }
     const { mvcc } = node.machine;
-    await node.read(readRange(mvcc, mvcc, create(RangeRequestSchema, { key: HEALTH_KEY, limit: 1n })));
+    await node.read(readRange(mvcc, mvcc, HEALTH_READ));
     return HEALTHY;
   } catch (error) {
     const { cause } = node.impairment;
