@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
+import { decodeRevision, type RevisionKey } from "../backend/revision.ts";
 import { equalBytes } from "../base/bytes.ts";
-import { crc32c } from "../base/crc32c.ts";
+import { Crc32cStream } from "../base/crc32c-stream.ts";
 import type { Revision } from "../base/ids.ts";
 import { decodeUtf8 } from "../base/utf8-text.ts";
 import type { DiskFile } from "../ports/disk.ts";
@@ -29,10 +30,6 @@ const TRAILER_BYTES = 32;
 const TRAILER_UNIT_BYTES = 512;
 /** Hashing runs on the event loop. A chunk of this size blocks it for about a millisecond. */
 const HASH_STEP_BYTES = 1024 * 1024;
-/** A row key is the main revision, an underscore and the sub revision. A tombstone's key has one more byte, "t". */
-const REVISION_KEY_BYTES = 17;
-const TOMBSTONE_KEY_BYTES = 18;
-const TOMBSTONE_SUFFIX = 0x74;
 
 /**
  * Checks whether a file of this size has a trailer. The size is sufficient, because a database consists of whole pages.
@@ -98,28 +95,33 @@ export async function snapshotStatus(file: DiskFile): Promise<SnapshotStatus> {
   const buckets = await reader.buckets();
   if (!buckets.includes("meta")) throw new SnapshotError("the meta bucket is missing", file.path);
   const keys = new ChangedKeys();
-  let [hash, revision, version] = [0, 0, ""];
+  const crc = new Crc32cStream();
+  let [revision, version] = [0, ""];
   for (const bucket of buckets) {
-    hash = crc32c(new TextEncoder().encode(bucket), hash);
+    crc.add(new TextEncoder().encode(bucket));
     for await (const rows of reader.rows(bucket))
       for (const [key, value] of rows) {
-        hash = crc32c(value, crc32c(key, hash));
+        crc.add(key);
+        crc.add(value);
         if (bucket === "key") revision = countRow(file, key, value, keys);
         else if (bucket === "meta" && decodeUtf8(key) === "storageVersion") version = decodeUtf8(value);
       }
   }
-  return { hash, revision, totalKey: keys.countLive(), totalSize: reader.databaseBytes, version };
+  return { hash: crc.value, revision, totalKey: keys.countLive(), totalSize: reader.databaseBytes, version };
 }
 
 /** Records whether a row's user key is live or deleted, and returns the row's main revision. */
 function countRow(file: DiskFile, key: Uint8Array, value: Uint8Array, keys: ChangedKeys): Revision {
-  if (key.length < REVISION_KEY_BYTES)
-    throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
-  const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[TOMBSTONE_KEY_BYTES - 1] === TOMBSTONE_SUFFIX;
-  const view = new DataView(key.buffer, key.byteOffset, key.length);
-  const main = Number(view.getBigUint64(0));
-  keys.set(userKey(file, value), { main, sub: 0, isTombstone });
-  return main;
+  const revision = parseRevisionKey(file, key);
+  keys.set(userKey(file, value), revision);
+  return revision.main;
+}
+
+/** Decodes the key of a row in the bucket `key`, or a compaction's revision. */
+export function parseRevisionKey(file: DiskFile, row: Uint8Array): RevisionKey {
+  const revision = decodeRevision(row);
+  if (!revision) throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
+  return revision;
 }
 
 /**

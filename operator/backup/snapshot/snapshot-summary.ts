@@ -1,13 +1,10 @@
 import { AUTH, META } from "../../../server/backend/buckets.ts";
 import { equalBytes } from "../../../server/base/bytes.ts";
-import { crc32c } from "../../../server/base/crc32c.ts";
-import { HashKv, KeepSet } from "../../../server/mvcc/hash.ts";
-import { decodeRevision, type RevisionKey } from "../../../server/backend/revision.ts";
+import { Crc32cStream } from "../../../server/base/crc32c-stream.ts";
+import { DatabaseHasher } from "../../../server/data-dir/store/database-hasher.ts";
 import type { DiskFile } from "../../../server/ports/disk.ts";
 import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
 import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
-import { userKey } from "../../../server/snapshot/snapshot-file.ts";
-import { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
 
 /**
  * The revisions, hashes and versions of a snapshot. All of them are computed from the file itself, so they describe
@@ -39,29 +36,13 @@ export interface SnapshotSummary {
 export async function readSnapshotSummary(file: DiskFile): Promise<SnapshotSummary> {
   const reader = await BboltReader.open(file);
   const meta = await readMeta(reader, file);
-  const history = new KeyHistory(file, meta);
-  const { statusHash, lastRevision, authRevision } = await scanBuckets(reader, file, history);
-  const revision = Math.max(1, lastRevision, meta.scheduledCompactRevision, meta.finishedCompactRevision);
-  const hashKv = await computeHashKv(reader, file, history, revision);
-  const { storageVersion, raftTerm, raftIndex } = meta;
-  const { databaseBytes } = reader;
-  return {
-    revision,
-    compactRevision: history.compactRevision,
-    hashKv,
-    statusHash,
-    authRevision,
-    databaseBytes,
-    storageVersion,
-    raftTerm,
-    raftIndex,
-  };
+  const hasher = await DatabaseHasher.open(reader, file);
+  const scanned = await scanBuckets(reader, hasher);
+  const { hash: hashKv, revision, compactRevision } = await hasher.finish();
+  return { revision, compactRevision, hashKv, ...scanned, databaseBytes: reader.databaseBytes, ...meta };
 }
 
 interface MetaRows {
-  /** The revisions of the last scheduled compaction and of the last finished one. Each is -1 if there has been none. */
-  readonly scheduledCompactRevision: number;
-  readonly finishedCompactRevision: number;
   readonly storageVersion: string;
   readonly raftTerm: number;
   readonly raftIndex: number;
@@ -74,13 +55,7 @@ async function readMeta(reader: BboltReader, file: DiskFile): Promise<MetaRows> 
   for await (const batch of reader.rows("meta"))
     for (const [key, value] of batch) rows.push([key.slice(), value.slice()]);
   const findValue = (name: Uint8Array): Uint8Array | undefined => rows.find(([key]) => equalBytes(key, name))?.[1];
-  const readCompactRevision = (name: Uint8Array): number => {
-    const value = findValue(name);
-    return value ? parseRevisionKey(file, value).main : -1;
-  };
   return {
-    scheduledCompactRevision: readCompactRevision(META.scheduledCompactRevision),
-    finishedCompactRevision: readCompactRevision(META.finishedCompactRevision),
     storageVersion: new TextDecoder().decode(findValue(META.storageVersion)),
     raftTerm: decodeCounter(findValue(META.term)),
     raftIndex: decodeCounter(findValue(META.consistentIndex)),
@@ -91,99 +66,20 @@ function decodeCounter(bytes: Uint8Array | undefined): number {
   return bytes?.length === 8 ? Number(Buffer.from(bytes).readBigUInt64BE()) : 0;
 }
 
-/**
- * Reads all buckets in order and computes their hash. It also fills `history`, which must be complete before HashKV can
- * be computed.
- */
-async function scanBuckets(reader: BboltReader, file: DiskFile, history: KeyHistory) {
-  let [statusHash, lastRevision, authRevision] = [0, 0, 0];
+/** Reads all buckets in order, computes their hash, and passes the records to `hasher`. */
+async function scanBuckets(reader: BboltReader, hasher: DatabaseHasher) {
+  const crc = new Crc32cStream();
+  let authRevision = 0;
   for (const bucket of await reader.buckets()) {
-    statusHash = crc32c(Buffer.from(bucket), statusHash);
+    crc.add(Buffer.from(bucket));
     for await (const rows of reader.rows(bucket)) {
       for (const [key, value] of rows) {
-        statusHash = crc32c(value, crc32c(key, statusHash));
+        crc.add(key);
+        crc.add(value);
         if (bucket === "auth" && equalBytes(key, AUTH.revision)) authRevision = decodeCounter(value);
-        if (bucket !== "key") continue;
-        const revision = parseRevisionKey(file, key);
-        history.record(revision, value);
-        lastRevision = revision.main;
+        if (bucket === "key") hasher.record(key, value);
       }
     }
   }
-  return { statusHash, lastRevision, authRevision };
-}
-
-async function computeHashKv(
-  reader: BboltReader,
-  file: DiskFile,
-  history: KeyHistory,
-  revision: number,
-): Promise<number> {
-  const { compactRevision } = history;
-  const hasKeysToKeep = compactRevision >= 0 && (await hasLiveKey(reader, file, history));
-  // The loop below skips the rows that a compaction would delete. `HashKv` is therefore given an empty set of revisions
-  // to keep, which turns off its own filtering.
-  const hash = new HashKv({ revision, compactRevision, keep: new KeepSet(compactRevision) });
-  for await (const rows of reader.rows("key")) {
-    for (const [key, value] of rows) {
-      if (hasKeysToKeep && !history.isIncludedInHash(parseRevisionKey(file, key), value)) continue;
-      hash.row(key, value);
-    }
-  }
-  return hash.result().hash;
-}
-
-/** Checks whether any key exists at the latest revision. The scan nearly always stops at the first row. */
-async function hasLiveKey(reader: BboltReader, file: DiskFile, history: KeyHistory): Promise<boolean> {
-  if (history.changed.countLive() > 0) return true;
-  for await (const rows of reader.rows("key"))
-    if (rows.some(([key, value]) => history.isLive(parseRevisionKey(file, key), value))) return true;
-  return false;
-}
-
-/**
- * Tracks which rows up to the compaction revision are still the newest of their key. Up to the last finished
- * compaction, each key has at most one row, so only keys with later rows need to be tracked.
- */
-class KeyHistory {
-  readonly compactRevision: number;
-  readonly changed = new ChangedKeys();
-  readonly #file: DiskFile;
-  readonly #finishedCompactRevision: number;
-
-  constructor(file: DiskFile, { scheduledCompactRevision, finishedCompactRevision }: MetaRows) {
-    this.#file = file;
-    this.#finishedCompactRevision = finishedCompactRevision;
-    this.compactRevision = Math.max(scheduledCompactRevision, finishedCompactRevision);
-  }
-
-  /**
-   * Records a row of the `key` bucket. Call it for each row in order. If there has been no compaction, every row is
-   * included in the hash and nothing needs to be tracked.
-   */
-  record(revision: RevisionKey, value: Uint8Array): void {
-    if (this.compactRevision < 0 || revision.main <= this.#finishedCompactRevision) return;
-    this.changed.set(userKey(this.#file, value), revision);
-  }
-
-  /**
-   * Checks whether a row is included in HashKV. A row up to the compaction revision is included only if it would
-   * survive a compaction at the latest revision. Callers never pass a row that is newer than the latest revision.
-   */
-  isIncludedInHash(revision: RevisionKey, value: Uint8Array): boolean {
-    return revision.main > this.compactRevision || this.isLive(revision, value);
-  }
-
-  /** Checks whether the row is the newest of its key and is not a deletion. */
-  isLive({ main, sub, isTombstone }: RevisionKey, value: Uint8Array): boolean {
-    if (isTombstone) return false;
-    const newest = this.changed.get(userKey(this.#file, value));
-    return newest === undefined || (newest.main === main && newest.sub === sub);
-  }
-}
-
-function parseRevisionKey(file: DiskFile, row: Uint8Array): RevisionKey {
-  const revision = decodeRevision(row);
-  if (!revision) throw new SnapshotError("the key bucket contains a key that is not a revision", file.path);
-  return revision;
+  return { statusHash: crc.value, authRevision };
 }

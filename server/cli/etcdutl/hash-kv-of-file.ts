@@ -1,5 +1,4 @@
 import { messageOf } from "../../base/message-of.ts";
-import type { Bucket } from "../../backend/buckets.ts";
 import { bucketRange, splitBucketKey } from "../../backend/buckets.ts";
 import { StateMachine } from "../../apply/state-machine.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -8,27 +7,23 @@ import { runToCompletion } from "../../base/slices.ts";
 import { MACHINE_OPTIONS } from "../../data-dir/stopped-member/entry-applier.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { HashKv, KeepSet, type HashKvResult } from "../../mvcc/hash.ts";
+import { decodeRecord } from "../../mvcc/record-codec.ts";
+import { DatabaseHasher } from "../../data-dir/store/database-hasher.ts";
 import { loadStore } from "../../data-dir/store/load-store.ts";
 import type { DiskFile } from "../../ports/disk.ts";
 import { BboltReader } from "../../snapshot/bbolt-reader.ts";
 import { SnapshotError } from "../../snapshot/snapshot-error.ts";
-import { readDatabase } from "../../snapshot/snapshot-file.ts";
 import { CommandError } from "../command-error.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 import { rejectStoreCopy } from "./restore-store-copy.ts";
 
-/**
- * The buckets that are loaded to build the key index. The lease bucket is needed because the loader attaches keys to
- * their leases.
- */
-const LOADED_BUCKETS: readonly Bucket[] = ["key", "lease", "meta"];
 /** The size of one batch of rows that is read from a store and hashed. */
 const BATCH_BYTES = 1024 * 1024;
 
 /**
  * Computes the HashKV, the hash of the key history, of a snapshot file or of a stopped member's data directory. The
  * snapshot file may come from etcd or Kvorum. The result is the same as that of a member's HashKV call. Revision 0
- * means the latest revision. Like a running member, this function holds the index of all keys in memory.
+ * means the latest revision. For a data directory, this function holds the index of all keys in memory.
  */
 export async function hashKvOfFile(path: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
   if (!(await nodeDisk.exists(path))) throw new CommandError(`stat ${path}: no such file or directory`);
@@ -44,23 +39,23 @@ export async function hashKvOfFile(path: string, revision: Revision, waitMs: num
 }
 
 async function hashOfDatabase(file: DiskFile, revision: Revision): Promise<HashKvResult> {
-  const machine = new StateMachine(MACHINE_OPTIONS);
-  try {
-    const loader = machine.loader();
-    for await (const rows of readDatabase(file)) {
-      for (const { bucket, key, value } of rows) if (isLoadedBucket(bucket)) loader.loadBucketRow(bucket, key, value);
+  const reader = await BboltReader.open(file);
+  const hasher = await DatabaseHasher.open(reader, file, revision);
+  for await (const rows of reader.rows("key"))
+    for (const [key, value] of rows) {
+      checkRecord(file, value);
+      hasher.record(key, value);
     }
-    runToCompletion(loader.finish());
+  return hasher.finish().catch(explainRevision);
+}
+
+/** Refuses a record that a member could not load, as etcd's etcdutl does. */
+function checkRecord(file: DiskFile, record: Uint8Array): void {
+  try {
+    decodeRecord(record);
   } catch (error) {
-    if (error instanceof SnapshotError) throw error;
-    const reason = messageOf(error);
-    throw Object.assign(new SnapshotError(`its keys cannot be read: ${reason}`, file.path), { cause: error });
+    throw Object.assign(new SnapshotError(`its keys cannot be read: ${messageOf(error)}`, file.path), { cause: error });
   }
-  const hasher = createHasher(machine, revision);
-  for await (const rows of readDatabase(file)) {
-    for (const { bucket, key, value } of rows) if (bucket === "key") hasher.row(key, value);
-  }
-  return hasher.result();
 }
 
 function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Promise<HashKvResult> {
@@ -82,10 +77,6 @@ function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Prom
   });
 }
 
-function isLoadedBucket(bucket: string): bucket is Bucket {
-  return (LOADED_BUCKETS as readonly string[]).includes(bucket);
-}
-
 function createHasher({ mvcc }: StateMachine, revision: Revision): HashKv {
   try {
     const { compactRevision } = mvcc;
@@ -94,8 +85,12 @@ function createHasher({ mvcc }: StateMachine, revision: Revision): HashKv {
     const point = mvcc.hashPoint(revision);
     return new HashKv({ ...point, keep: runToCompletion(mvcc.buildKeepSet(point)) });
   } catch (error) {
-    if (!(error instanceof DomainError)) throw error;
-    const reason = error.fault === "compacted" ? "has been compacted" : "is a future revision";
-    throw new CommandError(`mvcc: required revision ${reason}`, 1, { cause: error });
+    return explainRevision(error);
   }
+}
+
+function explainRevision(error: unknown): never {
+  if (!(error instanceof DomainError)) throw error;
+  const reason = error.fault === "compacted" ? "has been compacted" : "is a future revision";
+  throw new CommandError(`mvcc: required revision ${reason}`, 1, { cause: error });
 }

@@ -3,6 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ChangedKeys } from "../../../../../server/snapshot/changed-keys.ts";
 import { readSnapshotSummary } from "../../../../../operator/backup/snapshot/snapshot-summary.ts";
+import { hashKvOfFile } from "../../../../../server/cli/etcdutl/hash-kv-of-file.ts";
 import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
 import { HashKv, KeepSet } from "../../../../../server/mvcc/hash.ts";
 import { encodeRecord, encodeTombstone } from "../../../../../server/mvcc/record-codec.ts";
@@ -101,14 +102,15 @@ const histories = fc.record({
   finishedAt: fc.nat(100),
   scheduledAt: fc.nat(100),
   rowsDone: fc.nat(12),
+  revisionsBack: fc.nat(8),
 });
 
-test("a snapshot's HashKV matches the naive computation with a finished, an unfinished or no compaction", async () => {
+test("a snapshot's HashKV at any revision matches the naive computation with a finished, an unfinished or no compaction", async () => {
   const folder = tempFolder();
   let run = 0;
   let unfinishedCompactions = 0;
   await fc.assert(
-    fc.asyncProperty(histories, async ({ changes, finishedAt, scheduledAt, rowsDone }) => {
+    fc.asyncProperty(histories, async ({ changes, finishedAt, scheduledAt, rowsDone, revisionsBack }) => {
       const allRows = buildRows(changes);
       const last = allRows.at(-1)?.main ?? 1;
       const finished = finishedAt > last ? -1 : finishedAt;
@@ -134,6 +136,12 @@ test("a snapshot's HashKV matches the naive computation with a finished, an unfi
         revision,
         compactRevision: scheduled,
         hashKv: naiveHash(remainingRows, revision, scheduled),
+      });
+      const earlier = Math.max(1, scheduled, revision - revisionsBack);
+      expect(await hashKvOfFile(path, earlier, 0)).toEqual({
+        revision: earlier,
+        compactRevision: scheduled,
+        hash: naiveHash(remainingRows, earlier, scheduled),
       });
     }),
     { numRuns: 300 },
@@ -164,6 +172,13 @@ test("rejects a database that has no meta bucket", async () => {
   const file = await nodeDisk.open(path, "read");
   await expect(readSnapshotSummary(file)).rejects.toThrow("it has no meta bucket");
   await file.close();
+});
+
+test("etcdutl's hash refuses a record that a member could not load", async () => {
+  const path = join(tempFolder(), "db");
+  const row = { bucket: "key", key: encodeRevision(2, 0, false), value: Uint8Array.of(0x0a, 1, 0x61, 0x2a, 9) };
+  await writeDatabase(nodeDisk, path, ETCD_BUCKETS, () => slicesOf([row, ...metaRows()]));
+  await expect(hashKvOfFile(path, 0, 0)).rejects.toThrow("its keys cannot be read");
 });
 
 const encoder = new TextEncoder();
