@@ -85,8 +85,9 @@ export class BboltReader {
       if (bucket.name === name) {
         let rows: BboltRow[] = [];
         let bytes = 0;
+        let lastKey: Uint8Array | undefined;
         for await (const leaf of this.#bucketLeaves(bucket.value, skippedLeaves)) {
-          this.#addRows(leaf, rows);
+          lastKey = this.#addRows(leaf, rows, lastKey);
           bytes += leaf.sizeBytes;
           if (bytes < BATCH_BYTES) continue;
           yield rows;
@@ -132,16 +133,17 @@ export class BboltReader {
     for (const id of ids) {
       const page = await this.#readPage(id);
       if (page.flags !== PageFlag.Leaf) throw this.#formatError(`page ${id} is not a leaf`);
-      last = this.#checkAscending(page, last);
-      this.#addRows(page, rows);
+      last = this.#addRows(page, rows, last);
     }
     return rows;
   }
 
   async *#buckets(): AsyncGenerator<{ readonly name: string; readonly value: Uint8Array }> {
+    let lastKey: Uint8Array | undefined;
     for await (const leaf of this.#leaves(this.#meta.root))
       for (let i = 0; i < leaf.count; i++) {
         const [key, value] = leaf.row(i);
+        lastKey = this.#checkAscending(lastKey, key);
         if (leaf.rowFlags(i) !== BUCKET_FLAG || value.length < BUCKET_HEADER_BYTES)
           throw this.#formatError("the root contains an entry that is not a bucket");
         yield { name: decodeUtf8(key), value };
@@ -161,21 +163,24 @@ export class BboltReader {
     yield page;
   }
 
-  #addRows(leaf: Page, rows: BboltRow[]): void {
+  /** Appends a leaf's rows, whose keys must ascend from `previousKey`. Returns the last key. */
+  #addRows(leaf: Page, rows: BboltRow[], previousKey: Uint8Array | undefined): Uint8Array | undefined {
+    let lastKey = previousKey;
     for (let i = 0; i < leaf.count; i++) {
       if (leaf.rowFlags(i) !== 0) throw this.#formatError("nested buckets are not supported");
-      rows.push(leaf.row(i));
+      const row = leaf.row(i);
+      lastKey = this.#checkAscending(lastKey, row[0]);
+      rows.push(row);
     }
+    return lastKey;
   }
 
-  /** Yields all leaves below a page from left to right, and checks that their keys are in ascending order. */
+  /** Yields all leaves below a page from left to right. */
   async *#leaves(root: number, skipped?: ReadonlySet<number>): AsyncGenerator<Page> {
     if (skipped?.has(root) === true) return;
     const path: { page: Page; next: number }[] = [{ page: await this.#readPage(root), next: 0 }];
-    let last: Uint8Array | undefined;
     for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
       if (top.page.flags === PageFlag.Leaf) {
-        last = this.#checkAscending(top.page, last);
         yield top.page;
         path.pop();
       } else if (top.next === top.page.count) path.pop();
@@ -185,14 +190,10 @@ export class BboltReader {
     }
   }
 
-  #checkAscending(leaf: Page, previousKey: Uint8Array | undefined): Uint8Array | undefined {
-    let last = previousKey;
-    for (let i = 0; i < leaf.count; i++) {
-      const key = leaf.row(i)[0];
-      if (last !== undefined && compareBytes(last, key) >= 0) throw this.#formatError("keys are out of order");
-      last = key;
-    }
-    return last;
+  #checkAscending(previousKey: Uint8Array | undefined, key: Uint8Array): Uint8Array {
+    if (previousKey !== undefined && compareBytes(previousKey, key) >= 0)
+      throw this.#formatError("keys are out of order");
+    return key;
   }
 
   async #readPage(id: number): Promise<Page> {

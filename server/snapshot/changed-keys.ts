@@ -1,10 +1,16 @@
 import { hash } from "node:crypto";
 
 /**
- * The number of 32-bit words in a key's fingerprint, which is a truncated SHA-256 hash of the key. With ten million
- * keys, the chance of a collision is below one in 10^14.
+ * The 32-bit words of a slot, which are adjacent so that a lookup misses the processor's cache only once. The first three
+ * are the key's fingerprint, a truncated SHA-256 hash. With ten million keys, the chance of a collision is below one in
+ * 10^14.
  */
-const FINGERPRINT_WORDS = 3;
+const SLOT_WORDS = 6;
+/** The sub revision and, in the lowest bit, whether the row is a tombstone. */
+const SUB_WORD = 3;
+/** The last two words hold the main revision as a double. Revisions start at 1, so 0 marks a free slot. */
+const MAIN_WORD = 4;
+/** The number of slots is always a power of two. */
 const INITIAL_SLOTS = 1024;
 const MAX_LOAD_FACTOR = 0.7;
 
@@ -23,87 +29,82 @@ export interface NewestRow {
  */
 export class ChangedKeys {
   #size = 0;
-  #fingerprints = new Uint32Array(INITIAL_SLOTS * FINGERPRINT_WORDS);
-  #mainRevisions = new Float64Array(INITIAL_SLOTS);
-  /** The sub revision and, in the lowest bit, whether the row is a tombstone. */
-  #packedSubRevisions = new Uint32Array(INITIAL_SLOTS);
+  #words = new Int32Array(INITIAL_SLOTS * SLOT_WORDS);
+  #doubles = new Float64Array(this.#words.buffer);
 
   get size(): number {
     return this.#size;
   }
 
   /** Sets a key's newest row, replacing any earlier one. A key's rows must be added in revision order. */
-  set(key: Uint8Array, { main, sub, isTombstone }: NewestRow): void {
-    if (this.#size >= this.#mainRevisions.length * MAX_LOAD_FACTOR) this.#grow();
-    this.#put(fingerprintOf(key), main, sub * 2 + Number(isTombstone));
+  set(key: Uint8Array, row: NewestRow): void {
+    this.#store(this.#claimSlot(key), row);
   }
 
   /**
    * Sets a key's newest row unless the key already has one. Use it for rows that arrive newest first. Returns whether
    * the row was set.
    */
-  setIfAbsent(key: Uint8Array, { main, sub, isTombstone }: NewestRow): boolean {
-    if (this.#size >= this.#mainRevisions.length * MAX_LOAD_FACTOR) this.#grow();
-    const fingerprint = fingerprintOf(key);
-    if (this.#mainRevisions[this.#findSlot(...fingerprint)] !== 0) return false;
-    this.#put(fingerprint, main, sub * 2 + Number(isTombstone));
-    return true;
+  setIfAbsent(key: Uint8Array, row: NewestRow): boolean {
+    const slot = this.#claimSlot(key);
+    const isAbsent = this.#mainAt(slot) === 0;
+    if (isAbsent) this.#store(slot, row);
+    return isAbsent;
   }
 
   get(key: Uint8Array): NewestRow | undefined {
     if (this.#size === 0) return undefined;
     const slot = this.#findSlot(...fingerprintOf(key));
-    const main = this.#mainRevisions[slot] ?? 0;
-    if (main === 0) return undefined;
-    const sub = this.#packedSubRevisions[slot] ?? 0;
-    return { main, sub: sub >>> 1, isTombstone: (sub & 1) === 1 };
+    const [main, sub] = [this.#mainAt(slot), this.#words[slot + SUB_WORD] ?? 0];
+    return main === 0 ? undefined : { main, sub: sub >>> 1, isTombstone: (sub & 1) === 1 };
   }
 
   /** The number of keys whose newest row is not a tombstone. */
   countLive(): number {
-    return this.#mainRevisions.reduce(
-      (count, main, slot) => count + Number(main !== 0 && ((this.#packedSubRevisions[slot] ?? 0) & 1) === 0),
-      0,
-    );
+    let count = 0;
+    for (let slot = 0; slot < this.#words.length; slot += SLOT_WORDS)
+      if (this.#mainAt(slot) !== 0 && ((this.#words[slot + SUB_WORD] ?? 0) & 1) === 0) count++;
+    return count;
   }
 
-  #put([first, second, third]: Fingerprint, main: number, sub: number): void {
-    const slot = this.#findSlot(first, second, third);
-    if (this.#mainRevisions[slot] === 0) this.#size++;
-    const offset = slot * FINGERPRINT_WORDS;
-    this.#fingerprints[offset] = first;
-    this.#fingerprints[offset + 1] = second;
-    this.#fingerprints[offset + 2] = third;
-    this.#mainRevisions[slot] = main;
-    this.#packedSubRevisions[slot] = sub;
+  /** Returns the key's slot, which has the key's fingerprint even if it is still free. */
+  #claimSlot(key: Uint8Array): number {
+    if (this.#size * SLOT_WORDS >= this.#words.length * MAX_LOAD_FACTOR) this.#grow();
+    const fingerprint = fingerprintOf(key);
+    const slot = this.#findSlot(fingerprint[0], fingerprint[1], fingerprint[2]);
+    for (let word = 0; word < SUB_WORD; word++) this.#words[slot + word] = fingerprint[word] ?? 0;
+    return slot;
   }
 
-  /**
-   * Returns the fingerprint's slot, or the free slot where it belongs. Revisions start at 1, so 0 marks a free slot.
-   */
+  #store(slot: number, { main, sub, isTombstone }: NewestRow): void {
+    if (this.#mainAt(slot) === 0) this.#size++;
+    this.#words[slot + SUB_WORD] = sub * 2 + Number(isTombstone);
+    this.#doubles[(slot + MAIN_WORD) / 2] = main;
+  }
+
+  #mainAt(slot: number): number {
+    return this.#doubles[(slot + MAIN_WORD) / 2] ?? 0;
+  }
+
+  /** Returns the first word of the fingerprint's slot, or of the free slot where it belongs. */
   #findSlot(first: number, second: number, third: number): number {
-    const slots = this.#mainRevisions.length;
-    const fingerprints = this.#fingerprints;
-    for (let slot = first % slots; ; slot = (slot + 1) % slots) {
-      if (this.#mainRevisions[slot] === 0) return slot;
-      const offset = slot * FINGERPRINT_WORDS;
-      if (fingerprints[offset] === first && fingerprints[offset + 1] === second && fingerprints[offset + 2] === third)
-        return slot;
+    const words = this.#words;
+    const mask = words.length / SLOT_WORDS - 1;
+    for (let index = first & mask; ; index = (index + 1) & mask) {
+      const slot = index * SLOT_WORDS;
+      if (this.#mainAt(slot) === 0) return slot;
+      if (words[slot] === first && words[slot + 1] === second && words[slot + 2] === third) return slot;
     }
   }
 
   #grow(): void {
-    const [fingerprints, mains, subs] = [this.#fingerprints, this.#mainRevisions, this.#packedSubRevisions];
-    const slots = 2 * mains.length;
-    this.#fingerprints = new Uint32Array(slots * FINGERPRINT_WORDS);
-    this.#mainRevisions = new Float64Array(slots);
-    this.#packedSubRevisions = new Uint32Array(slots);
-    this.#size = 0;
-    for (const [slot, main] of mains.entries()) {
-      if (main === 0) continue;
-      const offset = slot * FINGERPRINT_WORDS;
-      const words = [fingerprints[offset] ?? 0, fingerprints[offset + 1] ?? 0, fingerprints[offset + 2] ?? 0] as const;
-      this.#put(words, main, subs[slot] ?? 0);
+    const [words, doubles] = [this.#words, this.#doubles];
+    this.#words = new Int32Array(2 * words.length);
+    this.#doubles = new Float64Array(this.#words.buffer);
+    for (let from = 0; from < words.length; from += SLOT_WORDS) {
+      if (doubles[(from + MAIN_WORD) / 2] === 0) continue;
+      const to = this.#findSlot(words[from] ?? 0, words[from + 1] ?? 0, words[from + 2] ?? 0);
+      for (let word = 0; word < SLOT_WORDS; word++) this.#words[to + word] = words[from + word] ?? 0;
     }
   }
 }
@@ -113,7 +114,11 @@ export class ChangedKeys {
  * hashing a key.
  */
 function fingerprintOf(key: Uint8Array): Fingerprint {
-  const digest = hash("sha256", key, "hex");
-  const word = (wordIndex: number): number => Number.parseInt(digest.slice(8 * wordIndex, 8 * wordIndex + 8), 16);
-  return [word(0), word(1), word(2)];
+  const digest = hash("sha256", key, "binary");
+  return [wordAt(digest, 0), wordAt(digest, 4), wordAt(digest, 8)];
+}
+
+function wordAt(digest: string, offset: number): number {
+  const high = (digest.charCodeAt(offset) << 24) | (digest.charCodeAt(offset + 1) << 16);
+  return high | (digest.charCodeAt(offset + 2) << 8) | digest.charCodeAt(offset + 3);
 }
