@@ -106,6 +106,12 @@ export const TIMED_STEPS: readonly Step[] = [
   step("bench-crowd", "Many clients at once, beside etcd", ["idle CPUs", "Linux", "etcd", "Go"], bench("crowd")),
   step("bench-cores", "The gain from more cores, beside etcd", ["idle CPUs", "Linux", "etcd", "Go"], bench("cores")),
   step(
+    "bench-features",
+    "Every feature through every interface, beside etcd",
+    ["idle CPUs", "Linux", "etcd", "Go", "Kubernetes"],
+    bench("features"),
+  ),
+  step(
     "threads-bench-faults",
     "bench-faults with I/O threads",
     ["idle CPUs", "root", "etcd", "Go", "iptables"],
