@@ -10,6 +10,8 @@ import type { Relayed } from "../upstream/upstream-kv.ts";
  * The maximum number of cached responses (etcd's DefaultMaxEntries). The least recently used response is evicted first.
  */
 const MAX_ENTRIES = 2048;
+/** A full cache evicts this share at once, because a Map passes over all deleted entries to find its oldest. */
+const EVICTED_SHARE = 1 / 64;
 
 interface Entry extends KeySpan {
   readonly id: string;
@@ -106,7 +108,11 @@ export class RangeCache {
     const key = onlyKey(entry);
     // Later writes do not affect a read at a fixed revision.
     if (!hasFixedRevision) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set()).add(entry));
-    if (this.#entries.size > this.#maxEntries) this.#remove(this.#entries.values().next().value);
+    if (this.#entries.size <= this.#maxEntries) return;
+    for (const oldest of this.#entries.values()) {
+      this.#remove(oldest);
+      if (this.#entries.size <= this.#maxEntries - Math.floor(this.#maxEntries * EVICTED_SHARE)) return;
+    }
   }
 
   #remove(entry: Entry | undefined): void {

@@ -7,6 +7,9 @@ import type { Remote } from "./remote-picker.ts";
 export const DIAL_TIMEOUT_MS = 10_000;
 /** Go's default, which etcd's gateway has on both of its sides. */
 const KEEPALIVE_IDLE_MS = 15_000;
+/** A connection gets the larger buffer once a read has filled the first. */
+const FIRST_BUFFER_BYTES = 2 * 1024;
+const BUFFER_BYTES = 64 * 1024;
 
 /** A connection to a member, from the dial until it closes. It may carry one client's connection. */
 export class Link {
@@ -15,9 +18,13 @@ export class Link {
   /** Resolves once the member has accepted the connection. */
   readonly connected: Promise<void>;
   #client: Socket | undefined;
+  #onMemberData: (() => void) | undefined;
+  /** Receives all of the member's data. Node would allocate a buffer for each read, which costs a quarter of the CPU time. */
+  #buffer = Buffer.allocUnsafeSlow(FIRST_BUFFER_BYTES);
 
   constructor(remote: Remote, clock: Clock) {
-    const member = connect({ host: remote.host, port: remote.port, allowHalfOpen: true, noDelay: true });
+    const onread = { buffer: () => this.#buffer, callback: (length: number) => this.#relayResponses(length) };
+    const member = connect({ host: remote.host, port: remote.port, allowHalfOpen: true, noDelay: true, onread });
     const timer = clock.after(DIAL_TIMEOUT_MS, () => this.cancelDial("the connection attempt timed out"));
     this.remote = remote;
     this.member = member;
@@ -31,21 +38,37 @@ export class Link {
   }
 
   /** Pipes data in both directions. When either socket fails, the other is destroyed. */
-  carry(client: Socket): void {
+  carry(client: Socket, onMemberData?: () => void): void {
     this.#client = client;
+    this.#onMemberData = onMemberData;
     if (client.destroyed) return void this.member.destroy();
+    client.pipe(this.member);
+    this.member.once("end", () => client.end()).resume();
     for (const [from, to] of [
       [client, this.member],
       [this.member, client],
     ] as const) {
       enableTcpKeepalive(from, KEEPALIVE_IDLE_MS);
-      from.pipe(to);
       // After an orderly close in both directions, the other socket may still have data to send. It closes by itself.
       from.on("close", (hadError) => {
         if (hadError || !from.readableEnded || !from.writableFinished) to.destroy();
       });
     }
   }
+
+  /** Returns false to stop reading while the client's socket still needs the buffer. */
+  #relayResponses(length: number): boolean {
+    const [client, bytes] = [this.#client, this.#buffer.subarray(0, length)];
+    if (!client) return true;
+    this.#onMemberData?.();
+    if (length === this.#buffer.length && length < BUFFER_BYTES) this.#buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
+    client.write(bytes, this.#onWritten);
+    return client.writableLength === 0;
+  }
+
+  readonly #onWritten = (): void => {
+    if (this.#client?.writableLength === 0) this.member.resume();
+  };
 
   /** Makes `connected` reject. It does nothing once the member has accepted the connection. */
   cancelDial(reason: string): void {

@@ -102,9 +102,8 @@ export class TcpGateway {
         this.#deactivate(remote, error);
         continue;
       }
-      link.carry(client);
-      const [monitor, address] = [this.#monitor, addressOf(remote)];
-      if (monitor) link.member.on("data", () => monitor.recordData(address));
+      const address = addressOf(remote);
+      link.carry(client, () => this.#monitor?.recordData(address));
       return;
     }
     client.destroy();

@@ -1,8 +1,11 @@
+import { randomBytes } from "node:crypto";
 import dns from "node:dns";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
 import { Duplex } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import type { Logger } from "../../../../server/ports/logger.ts";
@@ -139,14 +142,29 @@ test("a gateway on 0.0.0.0 accepts connections on every loopback address", async
   }
 });
 
+test("a slow client gets every byte in order, and holds the member back", async () => {
+  const sent = randomBytes(32 * 1024 * 1024);
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const { port } = await startGateway([{ host: "127.0.0.1", port: server.address().port, priority: 0, weight: 0 }]);
+  const client = connect(port, "127.0.0.1");
+  const [member] = await once(server, "connection");
+  member.end(sent);
+  await sleep(500);
+  expect(member.writableFinished).toBe(false);
+  expect((await buffer(client)).equals(sent)).toBe(true);
+});
+
 test("a client that has half-closed gets the rest of the response after the member has closed", async () => {
   const link = new Link(await startMember("a"), new ManualClock());
   await link.connected;
   const memberClosed = once(link.member, "close");
-  // This client's send buffer is full until then.
+  // This client's socket cannot finish until then.
   const client = new Duplex({
     read: () => {},
-    write: (_piece, _encoding, done) => void memberClosed.then(() => done()),
+    write: (_piece, _encoding, done) => void setImmediate(done),
+    final: (done) => void memberClosed.then(() => done()),
   });
   link.carry(Object.assign(client, { setKeepAlive: () => {} }) as unknown as Socket);
   client.push(null);
