@@ -20,14 +20,14 @@ import { encodeHeader } from "../../../server/proto/header-codec.ts";
 import { tryFastDecodeEntry, encodePutEntry, encodeTxnEntry } from "../../../server/proto/entry-codec.ts";
 import { decodeKeepAlive, encodeKeepAliveResponse } from "../../../server/proto/keep-alive-codec.ts";
 import { decodeTxn, decodeTxnInSlices } from "../../../server/proto/nested-requests.ts";
-import { decodePut, encodePutResponse } from "../../../server/proto/put-codec.ts";
+import { decodePut, encodePut, encodePutResponse } from "../../../server/proto/put-codec.ts";
 import {
   encodeEvents,
   encodeWithSharedEvents,
   encodeWatchResponse,
   watchResponseSize,
 } from "../../../server/proto/watch-codec.ts";
-import { decodeRange } from "../../../server/proto/range-codec.ts";
+import { decodeRange, encodeRange } from "../../../server/proto/range-codec.ts";
 
 const bytes = fc.uint8Array({ maxLength: 40 });
 const int64 = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
@@ -58,6 +58,7 @@ test("the fast codecs for puts, ranges and headers match the generated codecs by
     fc.property(put, header, range, origin, (putInit, headerInit, rangeInit, { id, ...user }) => {
       const message = create(PutRequestSchema, putInit);
       expect(decodePut(toBinary(PutRequestSchema, message))).toEqual(message);
+      expect(encodePut(message)).toEqual(Buffer.from(toBinary(PutRequestSchema, message)));
       const entry = toBinary(
         InternalRaftRequestSchema,
         create(InternalRaftRequestSchema, { put: message, header: { ID: id, ...user } }),
@@ -72,6 +73,7 @@ test("the fast codecs for puts, ranges and headers match the generated codecs by
       );
       const query = create(RangeRequestSchema, rangeInit);
       expect(decodeRange(toBinary(RangeRequestSchema, query))).toEqual(query);
+      expect(encodeRange(query)).toEqual(Buffer.from(toBinary(RangeRequestSchema, query)));
     }),
   );
 });
