@@ -74,7 +74,7 @@ describe.each([
 test("a bug in a thread closes only its connection, and is reported to the main thread", async () => {
   onTestFinished(() => recordBug.mockClear());
   const target = await listen("tls", true);
-  thread.channel.sendMessage({ type: "material", material: undefined });
+  thread.channel.sendMessage({ type: "material", material: { ca: 1 } });
   expect(await responseTo(secureClient(target))).toBe("refused");
   thread.channel.sendMessage({ type: "material", material: tls.freshMaterial() });
   expect(await responseTo(secureClient(target))).toBe("http1 over TLS");
