@@ -1,7 +1,16 @@
-import { bucketKey, BUCKETS, META, PRIVATE_BUCKET, PRIVATE_ROWS, type Bucket } from "../../backend/buckets.ts";
+import {
+  bucketKey,
+  BUCKETS,
+  KEY_PREFIX,
+  META,
+  PRIVATE_BUCKET,
+  PRIVATE_ROWS,
+  type Bucket,
+} from "../../backend/buckets.ts";
 import { confStateJson } from "../../backend/conf-state-json.ts";
 import type { Store, StoreOperation } from "../../backend/store.ts";
 import { uint64Bytes } from "../../backend/uint64.ts";
+import { Slab } from "../../base/slab.ts";
 import { formatTermHistory, type TermHistory } from "../../base/term-history.ts";
 import type { SnapshotMetadata } from "../../proto/raft-message.ts";
 import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
@@ -35,6 +44,7 @@ export async function importDatabase(
   store: Store,
   plan: ImportPlan,
 ): Promise<void> {
+  const slab = new Slab();
   let batch: StoreOperation[] = [];
   let bytes = 0;
   let pendingWrite: Promise<void> = Promise.resolve();
@@ -42,7 +52,7 @@ export async function importDatabase(
     for (const sourceRow of rows) {
       const row = plan.change?.(sourceRow) ?? sourceRow;
       if (!isBucket(row.bucket) || !plan.visit(row)) continue;
-      const key = bucketKey(row.bucket, row.key);
+      const key = row.bucket === "key" ? recordKey(slab, row.key) : bucketKey(row.bucket, row.key);
       batch.push({ key, value: row.value });
       plan.loader?.loadRow(key, row.value);
       bytes += row.key.length + row.value.length;
@@ -77,6 +87,14 @@ export function positionRows({ index, term, confState }: SnapshotMetadata): read
 export function termRows(terms: TermHistory | undefined): readonly AddedRow[] {
   if (!terms) return [];
   return [{ key: bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.terms), value: Buffer.from(formatTermHistory(terms)) }];
+}
+
+/** Like `bucketKey`, but in a slab. V8 would move each small array out of its heap when LevelDB receives it. */
+function recordKey(slab: Slab, rowKey: Uint8Array): Uint8Array {
+  const key = slab.take(1 + rowKey.length);
+  key[0] = KEY_PREFIX;
+  key.set(rowKey, 1);
+  return key;
 }
 
 function isBucket(name: string): name is Bucket {
