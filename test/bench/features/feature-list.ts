@@ -22,7 +22,7 @@ const RECONNECTING = { ...TLS, input: [1, 10, "keys"], targets: { cpuMillis: 1 }
 
 /** These leave the store as the fill wrote it. */
 const READS = [
-  extra("saturating lists", driverLoad("list"), MANY, [3000, 600], {
+  extra("saturating lists", driverLoad("list"), MANY, [2000, 300], {
     ...LISTED,
     reportsMemory: true,
     targets: { anonymousMib: 1.5 },
@@ -36,7 +36,7 @@ const READS = [
   core("newest ten", driverLoad("newest"), ONE, [100, 2]),
   core("filter by revision", driverLoad("filter"), ONE, [100, 2]),
   core("count of all keys", driverLoad("count-all"), FEW, [1500, 60]),
-  core("count of a range", driverLoad("count-range"), FEW, [1500, 200]),
+  core("count of a range", driverLoad("count-range"), FEW, [1500, 120]),
   core("comparison of a range", driverLoad("compare-range"), FEW, [1500, 300], LISTED),
   core("creating and canceling a watch", driverLoad("create-watch"), MANY, [3000, 5000]),
   core("Status", driverLoad("status"), FEW, [2000, 3000]),
@@ -56,8 +56,8 @@ const READS = [
 const ON_HISTORY = [
   core("list at an old revision", driverLoad("list-old"), ONE, [50, 2], HISTORY),
   core("watch that replays history", driverLoad("replay"), ONE, [2, 1], { ...HISTORY, targets: { millis: 1 } }),
-  core("HashKV", driverLoad("hash"), ONE, [60, 2], { ...HISTORY, targets: { millis: 4 } }),
-  core("snapshot", driverLoad("snapshot"), ONE, [10, 2], { ...HISTORY, targets: { millis: 1 } }),
+  core("HashKV", driverLoad("hash"), ONE, [30, 2], { ...HISTORY, targets: { millis: 4 } }),
+  core("snapshot", driverLoad("snapshot"), ONE, [10, 1], { ...HISTORY, targets: { millis: 1 } }),
   core("etcdutl snapshot status", statusLoad, ONE, [2, 1], TOOL),
   core("etcdutl hashkv", hashLoad, ONE, [2, 1], TOOL),
   core("etcdutl snapshot restore", restoreLoad, ONE, [1, 1], TOOL),
@@ -74,15 +74,15 @@ const WRITES = [
   core("JSON put", driverLoad("json-put"), MANY, [1200, 2000]),
   core("gRPC proxy put", driverLoad("put", "grpc-proxy"), MANY, [1500, 2500]),
   core("TCP gateway put", driverLoad("put", "gateway"), MANY, [2000, 3000]),
-  core("events", driverLoad("events"), ONE, [200, 150], WATCHERS),
+  core("events", driverLoad("events"), ONE, [200, 100], WATCHERS),
   core("JSON events", driverLoad("json-events"), ONE, [150, 80], WATCHERS),
-  core("gRPC proxy events", driverLoad("events", "grpc-proxy"), ONE, [150, 120], WATCHERS),
-  core("TCP gateway events", driverLoad("events", "gateway"), ONE, [150, 100], WATCHERS),
-  core("lease list", driverLoad("list-leases"), FEW, [1500, 300], { input: [10, 2000, "leases"] }),
+  core("gRPC proxy events", driverLoad("events", "grpc-proxy"), ONE, [150, 80], WATCHERS),
+  core("TCP gateway events", driverLoad("events", "gateway"), ONE, [150, 60], WATCHERS),
+  core("lease list", driverLoad("list-leases"), FEW, [1500, 150], { input: [10, 2000, "leases"] }),
   core("lease grant", driverLoad("grant"), MANY, [2000, 3000]),
-  core("lease grant, put and revoke", driverLoad("lease-cycle"), MANY, [600, 1000]),
-  core("contended mutex", driverLoad("mutex"), 8, [120, 200]),
-  core("STM", driverLoad("stm"), 8, [200, 500], { input: [10, 500, "counters"] }),
+  core("lease grant, put and revoke", driverLoad("lease-cycle"), MANY, [400, 500]),
+  core("contended mutex", driverLoad("mutex"), 8, [80, 120]),
+  core("STM", driverLoad("stm"), 8, [150, 400], { input: [10, 500, "counters"] }),
   core("get of a large value", driverLoad("get-large"), FEW, [1500, 150], VALUE),
   core("put of a large value", driverLoad("put-large"), FEW, [400, 40], VALUE),
   core("JSON put of a large value", driverLoad("json-put-large"), FEW, [200, 16], VALUE),
@@ -112,7 +112,7 @@ const AUTHENTICATED = [
   core("authenticated get", driverLoad("get", "authenticated"), MANY, [3000, 4000]),
   core("authenticated put", driverLoad("put", "authenticated"), MANY, [2000, 3000]),
   core("login", driverLoad("login", "authenticated"), ONE, [2, 3]),
-  core("adding a role", driverLoad("add-role", "authenticated"), FEW, [100, 200]),
+  core("adding a role", driverLoad("add-role", "authenticated"), FEW, [100, 100]),
 ];
 
 /** These come last, because the other features need every key. */
@@ -125,8 +125,8 @@ const DELETES = [
 const UNDER_TLS = [
   extra("TLS list", driverLoad("list"), FEW, [1500, 200], { ...TLS, ...LISTED }),
   extra("TLS put of a large value", driverLoad("put-large"), FEW, [400, 30], { ...TLS, ...VALUE }),
-  extra("TLS reconnection", driverLoad("reconnect"), FEW, [150, 150], RECONNECTING),
-  extra("TLS reconnection with a session", driverLoad("reconnect-resumed"), FEW, [150, 150], RECONNECTING),
+  extra("TLS reconnection", driverLoad("reconnect"), FEW, [120, 120], RECONNECTING),
+  extra("TLS reconnection with a session", driverLoad("reconnect-resumed"), FEW, [120, 120], RECONNECTING),
 ];
 
 /** All features, in the order in which they run. */
