@@ -36,7 +36,7 @@ export function rotatingTicketKeys(): TicketKeys {
 export interface TicketHooks {
   /** Returns the chain that the client has presented or resumed. It is empty if the port asks for none. */
   readonly chain: () => readonly Certificate[];
-  /** Decides whether the session may be resumed. Anybody can send any name, because OpenSSL checks the ticket later. */
+  /** Decides whether the session may be resumed. A client can send any name, because OpenSSL checks the ticket later. */
   readonly mayResume: (isNamed: (chain: readonly Certificate[]) => boolean) => boolean;
 }
 
