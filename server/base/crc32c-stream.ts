@@ -24,7 +24,8 @@ export class Crc32cStream {
 
   /** The checksum of everything so far. */
   get value(): number {
-    this.value = crc32c(this.#buffer, this.#crc, 0, this.#used);
+    this.#crc = crc32c(this.#buffer, this.#crc, 0, this.#used);
+    this.#used = 0;
     return this.#crc;
   }
 

@@ -3,6 +3,8 @@ import { expect, test } from "vitest";
 import { Pace } from "../../../server/base/pace.ts";
 import { resolveAll } from "../../../server/mvcc/resolve-all.ts";
 
+const reservations = (list) => list.filter(Number.isInteger).toSorted((a, b) => a - b);
+
 function* scripted(steps) {
   const got = [];
   for (const step of steps) got.push(...((yield step) ?? []));
@@ -23,7 +25,6 @@ test("each response gets its own records and its reservations", () => {
   fc.assert(
     fc.property(fc.array(fc.option(steps)), (scripts) => {
       const { results, requests } = run(scripts);
-      const reservations = (list) => list.filter(Number.isInteger).toSorted((a, b) => a - b);
       expect(results).toEqual(
         scripts.map(
           (script) =>
