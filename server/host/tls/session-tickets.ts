@@ -18,6 +18,8 @@ const PART_BYTES = 16;
 export const KEY_LIFETIME_MS = 60 * 60 * 1000;
 /** A hello can offer hundreds of tickets. A normal client offers one, and repeats it if it must send a second hello. */
 const MAX_OFFERS = 4;
+/** A ticket contains its client's certificate, and must fit into a hello that `HandshakeScreen` accepts. */
+const MAX_LEAF_BYTES = 8 * 1024;
 
 /** The keys that sign and encrypt a port's tickets, in memory that all its threads share. */
 export type TicketKeys = Uint8Array<SharedArrayBuffer>;
@@ -87,7 +89,11 @@ export class HandshakeTickets {
 
   decide(name: Buffer, isNew: boolean): TicketDecision {
     const keys = [this.#keys.slice(0, PART_BYTES), this.#keys.slice(PART_BYTES)] as const;
-    if (isNew) return [1, ...keys, nameOf(this.#hooks.chain()), randomBytes(PART_BYTES)];
+    if (isNew) {
+      const chain = this.#hooks.chain();
+      const isTooLarge = (chain[0]?.x509.raw.length ?? 0) > MAX_LEAF_BYTES;
+      return isTooLarge ? NO_TICKET : [1, ...keys, nameOf(chain), randomBytes(PART_BYTES)];
+    }
     const mayResume = ++this.#offerCount <= MAX_OFFERS && this.#hooks.mayResume((chain) => name.equals(nameOf(chain)));
     return mayResume ? [1, ...keys] : NO_TICKET;
   }

@@ -62,6 +62,8 @@ describe.each([
       const outcome = { user: "", isResumed: false, session: undefined };
       socket.on("secureConnect", () => (outcome.isResumed = socket.isSessionReused()));
       socket.on("session", (session) => (outcome.session = session));
+      // Node reports no session above 10 KiB, which other clients would resume.
+      socket.once("data", () => (outcome.session ??= socket.getSession()));
       socket.on("data", (chunk) => (outcome.user += chunk)).write("G");
       await once(socket, "close").catch(() => undefined);
       return outcome;
@@ -145,6 +147,18 @@ describe.each([
     await expectRefusal({ ...alice, session: earlier }, /authentication failed/);
     const { session } = await visit(alice);
     expect(await visit({ session })).toEqual(accepted("", true));
+  });
+
+  test("a client whose certificate would not fit into its next hello can reconnect", async () => {
+    const { ca, visit } = await setUp();
+    const hosts = Array.from({ length: 400 }, (_, index) => `service-${index}.namespace.svc.cluster.example.com`);
+    const pems = pemsOf(await ca.issue("wide", hosts));
+    let session;
+    for (let turn = 0; turn < 3; turn++) {
+      const outcome = await visit({ ...pems, session });
+      expect(outcome).toEqual(accepted("wide", false));
+      session = outcome.session ?? session;
+    }
   });
 
   test("new keys end the sessions", async () => {
