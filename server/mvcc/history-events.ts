@@ -54,8 +54,6 @@ export function sharedRevisionCopy(events: readonly Event[]): RevisionCopy | und
 interface ReaderGroup<Reader> {
   readonly noPut: boolean;
   readonly noDelete: boolean;
-  /** Holds the events that no other group gets. A group that got only a few of them would keep the whole slab alive. */
-  readonly slab: Slab;
   readers: Reader[];
   events: Event[];
 }
@@ -73,6 +71,11 @@ export class HistoryEvents<Reader extends WatchTarget> {
   readonly #onDropped: (reader: Reader) => void;
   /** The groups that match at least one event of the current revision. */
   readonly #groupsWithEvents = new Set<ReaderGroup<Reader>>();
+  /**
+   * Each slab holds the events that only its group gets, because a group that got a few of them would keep all alive. The
+   * slabs last for one batch of rows, because no memory is reserved for them once their events have been sent.
+   */
+  readonly #slabs = new Map<ReaderGroup<Reader>, Slab>();
   #revision: Revision = 0;
   #copy: RevisionCopy = { eventCount: 0, bytes: 0 };
   #listEntries = 0;
@@ -115,6 +118,7 @@ export class HistoryEvents<Reader extends WatchTarget> {
       const matches = this.#addEvent(record, isTombstone ? main : undefined);
       if (this.#shouldYield(LOOKUP_WORK * keyUnits(record.length) + matches)) yield;
     }
+    this.#slabs.clear();
   }
 
   /** Delivers the events of the current revision, which must be complete. */
@@ -139,8 +143,7 @@ export class HistoryEvents<Reader extends WatchTarget> {
     const groups = this.#groups.get(range) ?? this.#groups.add(range, []);
     const group = groups.find((candidate) => hasSameFilters(candidate, reader));
     if (group) group.readers.push(reader);
-    else
-      groups.push({ noPut: reader.noPut, noDelete: reader.noDelete, slab: new Slab(0), readers: [reader], events: [] });
+    else groups.push({ noPut: reader.noPut, noDelete: reader.noDelete, readers: [reader], events: [] });
   }
 
   /** Adds the record's event to the groups that match it, and returns the number of ranges that contain its key. */
@@ -152,8 +155,10 @@ export class HistoryEvents<Reader extends WatchTarget> {
       for (const group of groups)
         if (group.readers.length > 0 && !(deletedAt === undefined ? group.noPut : group.noDelete)) matching.push(group);
     });
-    if (matching.length === 0) return matches;
-    const event = decodeEvent(record, deletedAt, matching.length === 1 ? matching[0]?.slab : undefined);
+    const [first] = matching;
+    if (!first) return matches;
+    const slab = matching.length === 1 ? this.#slabs.getOrInsertComputed(first, () => new Slab(0)) : undefined;
+    const event = decodeEvent(record, deletedAt, slab);
     for (const group of matching) {
       group.events.push(event);
       this.#groupsWithEvents.add(group);

@@ -7,6 +7,7 @@ import { HistoryEvents, sharedRevisionCopy } from "../../../server/mvcc/history-
 import { decodeRecord, encodeRecord } from "../../../server/mvcc/record-codec.ts";
 import { WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { encodeWatchResponse, putEventOf } from "../../../server/proto/watch-codec.ts";
+import { collectGarbage } from "../../support/harness/collect-garbage.ts";
 import { bytes, text } from "../../support/storage/test-machine.ts";
 
 test("an event does not keep the buffer in memory into which a scan has read its record", () => {
@@ -138,4 +139,17 @@ test("an event keeps no memory alive but that of events for the same readers", (
     expect(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0)).toBeLessThan(2 * 330 * events.length);
     if (events.length > 10) expect(buffers.length).toBeLessThan(events.length / 10);
   }
+});
+
+test("a scan keeps no memory for the events that it has delivered", async () => {
+  const keys = Array.from({ length: 100 }, (_, n) => `key-${n}`);
+  const buffers = [];
+  const history = new HistoryEvents(
+    keys.map((key) => readerOf({ key })),
+    (_, events) => buffers.push(new WeakRef(events[0].kv.value.buffer)),
+  );
+  for (let main = 2; main < 10; main++) runToCompletion(history.addRows(keys.map((key, sub) => rowOf(main, sub, key))));
+  runToCompletion(history.finish());
+  await collectGarbage();
+  expect([history.revision, buffers.length, buffers.filter((buffer) => buffer.deref()).length]).toEqual([9, 800, 0]);
 });
