@@ -111,15 +111,15 @@ export function putEventOf(record: Uint8Array, decode: (record: Uint8Array) => K
  * Returns an encoded copy of an event with `prev_kv` added. `previousRecord` is an encoded mvccpb.KeyValue, which is
  * copied into the encoding as it is. `decode` turns that copy into the `prevKv` field, whose key and value are views of
  * it. The result therefore holds the previous value once, and does not keep the buffer of `previousRecord` alive.
+ * It takes no slab, because a stalled watcher that shares one event would keep the whole slab alive.
  */
 export function withPreviousRecord(
   event: CachedEvent,
   previousRecord: Uint8Array,
   decode: (record: Uint8Array) => KeyValue,
-  slab?: Slab,
 ): Event {
   const size = eventSize(event) + lengthDelimitedSize(previousRecord.length);
-  const writer = beginEventField(size, slab);
+  const writer = beginEventField(size);
   writeEvent(writer, event);
   writer.byte(EVENT_TAG.prevKv);
   writer.bytes(previousRecord);

@@ -9,7 +9,6 @@ import type { Node } from "../../node/node.ts";
 import type { HistoryHold } from "./history-hold.ts";
 import { SharedEvents, type SharedEvent } from "./shared-events.ts";
 import { eventBytes } from "./watch-bytes.ts";
-import { Slab } from "../../base/slab.ts";
 
 /** The number of events that get their previous values in one time slice. */
 const SLICE_EVENTS = 512;
@@ -125,7 +124,6 @@ export class PreviousValues {
     }
     if (!tryReserve(bytes)) return bytes;
     const group = events.slice(from, from + versions.length);
-    const slab = new Slab(0);
     for (let start = 0; start < group.length; start += SLICE_EVENTS) {
       if (start > 0) yield;
       const missing: number[] = [];
@@ -141,7 +139,7 @@ export class PreviousValues {
       for (const batch of fetchInBatches(mvcc, missingVersions)) {
         for (const record of yield* batch) {
           const index = must(missing[fetchedCount++]);
-          group[index] = hold(holds, this.#shared.hold(must(group[index]), must(versions[index]), record, slab));
+          group[index] = hold(holds, this.#shared.hold(must(group[index]), must(versions[index]), record));
         }
       }
     }

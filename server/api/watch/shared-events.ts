@@ -6,7 +6,6 @@ import { RevisionMap } from "../../mvcc/revision-map.ts";
 import type { LoopClock } from "../../ports/clock.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import { withPreviousRecord } from "../../proto/watch-codec.ts";
-import type { Slab } from "../../base/slab.ts";
 
 /** The number of holds that are released in one event-loop iteration. One revision may have a million events. */
 const RELEASES_PER_ITERATION = 4096;
@@ -45,11 +44,11 @@ export class SharedEvents {
   }
 
   /** Like `tryHold`, but creates the shared form from the previous record if there is none. */
-  hold(event: Event, previous: KeyVersion, record: Uint8Array, slab?: Slab): SharedEvent {
+  hold(event: Event, previous: KeyVersion, record: Uint8Array): SharedEvent {
     const existing = this.tryHold(event, previous);
     if (existing) return existing;
     const { main, sub } = previous;
-    const shared = { event: withPreviousRecord(event, record, decodeRecord, slab), main, sub, holders: 1 };
+    const shared = { event: withPreviousRecord(event, record, decodeRecord), main, sub, holders: 1 };
     this.#byPreviousRevision.set(main, sub, shared);
     return shared;
   }

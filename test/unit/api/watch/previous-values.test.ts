@@ -65,6 +65,15 @@ test("a previous value retains no other record's memory, because only that value
   expect(event?.prevKv?.value.buffer.byteLength).toBeLessThan(100);
 });
 
+test("an event that a watcher shares with one of a wider range retains no other event's memory", () => {
+  const keys = Array.from({ length: 100 }, (_, i) => `k${String(100 + i)}`);
+  const { load, readEvents } = memberWith(keys, ["before", "after"]);
+  load(readEvents());
+  const [event] = load(readEvents().slice(-1)).events;
+  expect(text(event?.prevKv?.key)).toBe("k199");
+  expect(event?.prevKv?.value.buffer.byteLength).toBeLessThan(100);
+});
+
 test.each([
   { valueBytes: 100, groups: [100] },
   { valueBytes: 82_000, groups: [26, 26, 26, 22] },
