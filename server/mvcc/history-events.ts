@@ -157,7 +157,7 @@ export class HistoryEvents<Reader extends WatchTarget> {
     });
     const [first] = matching;
     if (!first) return matches;
-    const slab = matching.length === 1 ? this.#slabs.getOrInsertComputed(first, () => new Slab(0)) : undefined;
+    const slab = matching.length === 1 ? this.#slabOf(first) : undefined;
     const event = decodeEvent(record, deletedAt, slab);
     for (const group of matching) {
       group.events.push(event);
@@ -168,6 +168,12 @@ export class HistoryEvents<Reader extends WatchTarget> {
     this.#copy.bytes += record.length;
     if (this.#listEntries > MAX_LIST_ENTRIES && this.#groupsWithEvents.size > 1) this.#dropHalfOfGroups();
     return matches;
+  }
+
+  #slabOf(group: ReaderGroup<Reader>): Slab {
+    let slab = this.#slabs.get(group);
+    if (!slab) this.#slabs.set(group, (slab = new Slab(0)));
+    return slab;
   }
 
   #dropHalfOfGroups(): void {
