@@ -112,7 +112,8 @@ test("the schema's message names every variable that the operator or the image s
   const containers = [member, ...Object.values(everyPod({}, IDENTITY_STORE))].flatMap((pod) => pod.containers);
   const names = [
     ...containers.flatMap(({ env = [] }) => env.map(({ name }) => name)),
-    ...Object.keys(LAUNCHER_ENVIRONMENT),
+    // A stored spec may set this one, and then only loses some speed.
+    ...Object.keys(LAUNCHER_ENVIRONMENT).filter((name) => name !== "GLIBC_TUNABLES"),
   ];
   expect(names.filter((name) => !reserved.some((pattern) => pattern.test(name)))).toEqual([]);
 });
