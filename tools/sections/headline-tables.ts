@@ -26,6 +26,21 @@ export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
     },
     columns: { "Kvorum / etcd 3.7.4": {} },
   },
+  features: {
+    corner: "Kvorum ÷ etcd",
+    report: "features",
+    rows: {
+      "The geometric mean of 55 features": { subject: "Core features, large input" },
+      "The newest ten keys": { subject: "newest ten, large" },
+      "A get of 1 MB": { subject: "get of a large value, large" },
+      "A list without values": { subject: "list of all keys without values, large" },
+      "A watch that replays history": { subject: "watch that replays history, large" },
+      "A snapshot": { subject: "snapshot, large" },
+      "`etcdutl snapshot restore`": { subject: "etcdutl snapshot restore, large" },
+      HashKV: { subject: "HashKV, large" },
+    },
+    columns: { "CPU time": { show: "Kvorum ÷ etcd, CPU time" }, Time: { show: "Kvorum ÷ etcd, time" } },
+  },
   "etcd-ahead": {
     corner: "etcd is ahead in",
     rows: {

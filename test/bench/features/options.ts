@@ -27,7 +27,7 @@ export function featuresCommand(): Command {
   return new Command("features")
     .summary("every feature through every interface, beside etcd 3.7")
     .description(DESCRIPTION)
-    .addOption(shared.roundsOption(3))
+    .addOption(shared.roundsOption(1))
     .addOption(countOption("--seed <n>", "the seed of the keys, the values, their sizes and their order", 1))
     .addOption(
       shared
