@@ -21,7 +21,7 @@ import type { RawNode } from "../raft/raw-node.ts";
 import type { Wal } from "../wal/wal.ts";
 import { ElectionHold } from "./safeguards/election-hold.ts";
 import type { Leadership } from "./leadership.ts";
-import { CatchUpWindow } from "./catch-up-window.ts";
+import { AppendWindow, appendWindowBytes } from "./append-window.ts";
 import { FastElection } from "./fast-election.ts";
 import { FirstElection } from "./first-election.ts";
 import { HeartbeatMonitor } from "./heartbeat-monitor.ts";
@@ -72,6 +72,7 @@ export class Consensus implements Log {
   readonly #options: ConsensusOptions;
   readonly #raft: RawNode;
   readonly #log: MemoryStorage;
+  readonly #appends: AppendWindow;
   readonly #members: KnownMembers;
   readonly #leadership: Leadership;
   readonly #removalReports: RemovalReports;
@@ -112,6 +113,7 @@ export class Consensus implements Log {
       isFollower: (id) => this.#raft.status().progress.has(id),
     });
     this.#raft = this.#makeRaft(backlog);
+    this.#appends = new AppendWindow(this.#raft, appendWindowBytes(options.catchUpBytes));
     this.#members = new KnownMembers({
       current: members.map(({ id }) => id),
       removed: removedIds,
@@ -401,7 +403,7 @@ export class Consensus implements Log {
       olderCopyGuard: this.#olderCopyGuard,
       standbyGuard: this.#standbyGuard,
       etcdPeers: this.#etcdPeers,
-      catchUp: new CatchUpWindow(this.#raft),
+      appends: this.#appends,
       repair: this.#repair,
       incompatiblePeers: new IncompatiblePeers({
         logger,
@@ -442,6 +444,7 @@ export class Consensus implements Log {
       diskStallDetector: this.#impairment.wal,
       holdsProposals: () => this.#impairment.holdsProposals,
       leadership: this.#leadership,
+      beforeRun: () => this.#appends.release(),
       onApplied: () => this.#leavingLeader.transferIfLeaving(),
       onSendSnapshot: (message) => void this.#snapshots.send(message).catch(onFailure),
     });

@@ -2,17 +2,13 @@ import type { LogStart } from "../ports/log.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RaftConfig } from "../raft/raft-config.ts";
 import { RawNode } from "../raft/raw-node.ts";
+import { appendWindowBytes } from "./append-window.ts";
 import { raftStorage } from "./raft-storage.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 
 /** etcd's Raft limits: the bytes per append message, and the messages in flight to one follower. */
 const MAX_SIZE_PER_MESSAGE = 1024 * 1024;
 const MAX_INFLIGHT_MESSAGES = 512;
-/**
- * The maximum total size of the unapplied entries in a leader's log. Further proposals wait, subject to their
- * deadlines.
- */
-const MAX_UNCOMMITTED_BYTES = 128 * 1024 * 1024;
 /** The maximum total size of the entries that are applied while the WAL has yet to sync them. */
 const MAX_UNSYNCED_APPLIED_BYTES = 8 * 1024 * 1024;
 
@@ -23,6 +19,7 @@ export function makeRaft(
   backlog: LogBacklog,
 ): RawNode {
   const { selfId, electionTicks, preVote, recovered, random, cannotApply, isCatchingUp } = options;
+  const windowBytes = appendWindowBytes(options.catchUpBytes);
   return new RawNode({
     id: selfId,
     electionTicks,
@@ -33,9 +30,10 @@ export function makeRaft(
     maxSizePerMessage: MAX_SIZE_PER_MESSAGE,
     maxCommittedSizePerReady: 0,
     maxUnstableApplySize: options.appliesBeforeSync ? MAX_UNSYNCED_APPLIED_BYTES : 0,
-    maxUncommittedEntriesSize: MAX_UNCOMMITTED_BYTES,
+    // The size of the unapplied entries in a leader's log. Further proposals wait, subject to their deadlines.
+    maxUncommittedEntriesSize: 2 * windowBytes,
     maxInflightMessages: MAX_INFLIGHT_MESSAGES,
-    maxInflightBytes: 0,
+    maxInflightBytes: windowBytes,
     checkQuorum: true,
     preVote,
     readOnly: "safe",

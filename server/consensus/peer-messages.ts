@@ -8,7 +8,7 @@ import { pause } from "../ports/pause.ts";
 import type { PeerHandlers } from "../ports/peer-handlers.ts";
 import { MessageType, type Entry, type Message } from "../proto/raft-message.ts";
 import type { RawNode, StepResult } from "../raft/raw-node.ts";
-import type { CatchUpWindow } from "./catch-up-window.ts";
+import type { AppendWindow } from "./append-window.ts";
 import type { ElectionHold } from "./safeguards/election-hold.ts";
 import type { EtcdPeers } from "./safeguards/etcd-peers.ts";
 import type { Leadership } from "./leadership.ts";
@@ -50,7 +50,7 @@ export interface PeerMessagesOptions {
   readonly olderCopyGuard: OlderCopyGuard;
   readonly standbyGuard: StandbyGuard;
   readonly etcdPeers: EtcdPeers;
-  readonly catchUp: CatchUpWindow;
+  readonly appends: AppendWindow;
   readonly repair: SnapshotRepair;
   readonly fastElection: FastElection;
   readonly impairment: ImpairmentDetector;
@@ -140,7 +140,7 @@ function handleMessage(options: PeerMessagesOptions, proposals: ForwardedProposa
   if (options.repair.tryHandleRequest(message)) return;
   if (message.type === MessageType.Prop) handleProposal(options, proposals, message);
   else if (message.type === MessageType.TimeoutNow) handleTimeoutNow(options, message, MAX_VOTER_POLLS);
-  else if (message.type === MessageType.App) options.catchUp.offer(message, (append) => void step(options, append));
+  else if (message.type === MessageType.App) options.appends.offer(message, (append) => void step(options, append));
   else if (message.type !== MessageType.TransferLeader || !isTransferringLeadership(raft)) step(options, message);
 }
 

@@ -32,6 +32,8 @@ export interface ReadyLoopOptions {
   /** Checks whether this member's own proposals must wait, because they would probably be lost. */
   readonly holdsProposals?: (() => boolean) | undefined;
   readonly leadership: Leadership;
+  /** Called before each run, and so after each sync and each applied batch. */
+  readonly beforeRun?: (() => void) | undefined;
   /** Called after entries are applied, just before Raft is notified. */
   readonly onApplied: () => void;
   /** Called when a follower is too far behind and needs a snapshot. */
@@ -145,7 +147,8 @@ export class ReadyLoop {
   }
 
   #run(): void {
-    const { raft, client, leadership } = this.#options;
+    const { raft, client, leadership, beforeRun } = this.#options;
+    beforeRun?.();
     if (client.proposals.hasQueued) {
       // Report a leader change first. The report cancels leader-only proposals before they can be forwarded to the new
       // leader.

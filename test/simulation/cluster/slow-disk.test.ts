@@ -55,3 +55,16 @@ test.each([3, 4])("the store waits for a slow WAL even when a snapshot arrives (
   member.start();
   await cluster.advanceUntil(() => member.node?.machine.mvcc.currentRevision === 702);
 });
+
+test.each(["disk", "WAL"])("a follower whose %s stalls holds a bounded log, and catches up", async (part) => {
+  const cluster = await FailingCluster.started(1, { logBytes: 8 * 2 ** 20, maxRequestBytes: 2 ** 21 });
+  const { leader } = cluster;
+  const member = cluster.followers[0]!;
+  const firstIndex = member.node!.lastEntry.index;
+  member.process!.impairDisk({ lengthMs: 20_000, sparesStore: part === "WAL" });
+  const put = { key: Uint8Array.of(1), value: new Uint8Array(2 ** 20) };
+  for (let i = 0; i < 60; i++) await cluster.finish([leader.node!.propose({ put })]);
+  expect(member.node!.lastEntry.index - firstIndex).toBeLessThanOrEqual(17);
+  await cluster.advance(20_000);
+  await cluster.advanceUntil(() => member.node!.machine.mvcc.currentRevision === 61);
+});

@@ -25,6 +25,18 @@ export const KNOWN_MIXES = {
       { kind: "resuming watchers", workers: 8, connections: 8, host: 2 },
     ],
   },
+  "slow-follower": {
+    ...ONE_MEMBER,
+    size: 3,
+    mebibytes: 256,
+    keys: 20,
+    loads: [
+      { kind: "stalled lists", workers: 8, connections: 8, host: 2 },
+      { kind: "writes that read", workers: 8, connections: 8, host: 2 },
+      { kind: "updates", workers: 100, connections: 4, host: 2 },
+      { kind: "streamed ranges", workers: 8, connections: 1, host: 2 },
+    ],
+  },
 };
 
 export function drawMix(seed: number) {

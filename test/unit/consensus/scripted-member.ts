@@ -101,6 +101,7 @@ export class ScriptedMember {
       random: seededRandom(1),
       tickMs: TICK_MS,
       electionTicks: 10,
+      catchUpBytes: Infinity,
       requestTimeoutMs: 5000,
       peerDialWindowMs: 300,
       preVote: true,
