@@ -26,3 +26,12 @@ export function goDurationMs(text: string): number | undefined {
     total += Number(amount) * (MS_PER_UNIT[unit] ?? 0);
   return sign === "-" ? -total : total;
 }
+
+/** Formats a duration that is not negative as Go does, such as `100ms` or `1m30.5s`, rounded to microseconds. */
+export function goDurationText(durationMs: number): string {
+  const micros = Math.round(durationMs * 1000);
+  if (micros === 0) return "0s";
+  if (micros < 1e6) return micros < 1000 ? `${micros}µs` : `${micros / 1000}ms`;
+  const [hours, minutes] = [Math.floor(micros / 3.6e9), Math.floor(micros / 6e7)];
+  return `${hours > 0 ? `${hours}h` : ""}${minutes > 0 ? `${minutes % 60}m` : ""}${(micros % 6e7) / 1e6}s`;
+}

@@ -428,7 +428,7 @@ export class Consensus implements Log {
   }
 
   #makeLoop(): ReadyLoop {
-    const { selfId, clock, wal, client, tickMs, stats, onFailure } = this.#options;
+    const { selfId, clock, wal, client, tickMs, stats, logger, onFailure } = this.#options;
     return new ReadyLoop({
       selfId,
       clock,
@@ -438,9 +438,7 @@ export class Consensus implements Log {
       raft: this.#raft,
       log: this.#log,
       network: this.#network,
-      heartbeats: new HeartbeatMonitor(tickMs, () => {
-        stats.lateHeartbeats++;
-      }),
+      heartbeats: new HeartbeatMonitor(tickMs, stats, logger),
       diskStallDetector: this.#impairment.wal,
       holdsProposals: () => this.#impairment.holdsProposals,
       leadership: this.#leadership,

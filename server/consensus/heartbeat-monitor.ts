@@ -1,17 +1,22 @@
-import type { NodeId } from "../base/ids.ts";
+import { goDurationText } from "../base/go-duration.ts";
+import { hexId, type NodeId } from "../base/ids.ts";
 import type { Clock } from "../ports/clock.ts";
+import type { Logger } from "../ports/logger.ts";
 import { MessageType, type Message } from "../proto/raft-message.ts";
+import type { LogStats } from "./log-stats.ts";
 
-/** Detects late heartbeats of the leader, which indicate an overloaded event loop or disk. */
+/** Counts and logs late heartbeats of the leader. They never wait for the disk, so they indicate a delayed event loop. */
 export class HeartbeatMonitor {
-  readonly #limitMs: number;
-  readonly #onLate: () => void;
+  readonly #tickMs: number;
+  readonly #stats: LogStats;
+  readonly #logger: Logger;
   readonly #lastSentMsByPeer = new Map<NodeId, number>();
 
   /** A heartbeat is late if the previous one was sent more than two ticks ago, as in etcd's timeout detector. */
-  constructor(tickMs: number, onLate: () => void) {
-    this.#limitMs = 2 * tickMs;
-    this.#onLate = onLate;
+  constructor(tickMs: number, stats: LogStats, logger: Logger) {
+    this.#tickMs = tickMs;
+    this.#stats = stats;
+    this.#logger = logger;
   }
 
   onSending(message: Message, clock: Pick<Clock, "monotonicMs">): void {
@@ -19,7 +24,19 @@ export class HeartbeatMonitor {
     const sentMs = clock.monotonicMs();
     const previousMs = this.#lastSentMsByPeer.get(message.to);
     this.#lastSentMsByPeer.set(message.to, sentMs);
-    if (previousMs !== undefined && sentMs - previousMs > this.#limitMs) this.#onLate();
+    const limitMs = 2 * this.#tickMs;
+    if (previousMs === undefined || sentMs - previousMs <= limitMs) return;
+    this.#stats.lateHeartbeats++;
+    // The text is etcd's, including its guess at the cause, because alerts search for it.
+    this.#logger.warn(
+      "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
+      {
+        to: hexId(message.to),
+        "heartbeat-interval": goDurationText(this.#tickMs),
+        "expected-duration": goDurationText(limitMs),
+        "exceeded-duration": goDurationText(sentMs - previousMs - limitMs),
+      },
+    );
   }
 
   /** Clears the send times. After a change of role or leader, no heartbeat is due. */

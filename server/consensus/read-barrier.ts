@@ -1,7 +1,9 @@
 import { DomainError, type Fault } from "../base/domain-error.ts";
+import { goDurationText } from "../base/go-duration.ts";
 import type { Index } from "../base/ids.ts";
 import type { Redirection } from "../base/redirection.ts";
 import type { Clock, Timer } from "../ports/clock.ts";
+import type { Logger } from "../ports/logger.ts";
 import { ConsensusStats } from "./consensus-stats.ts";
 
 /** The interval at which an unanswered ReadIndex request is repeated with a new ID (etcd's readIndexRetryTime). */
@@ -42,6 +44,7 @@ export class ReadBarrier {
   readonly #nextId: () => bigint;
   readonly #timeoutMs: number;
   readonly #stats: ConsensusStats;
+  readonly #logger: Logger | undefined;
   #waiting: Reader[] = [];
   #inFlight: Reader[] | undefined;
   /** The number of readers that have their read index, and are waiting for the state machine or to be released. */
@@ -63,6 +66,8 @@ export class ReadBarrier {
     readonly nextId: () => bigint;
     readonly timeoutMs: number;
     readonly stats?: ConsensusStats | undefined;
+    /** Gets etcd's warnings about requests that have no response in time. */
+    readonly logger?: Logger | undefined;
   }) {
     this.#requestReadIndex = options.requestReadIndex;
     this.#applied = options.applied;
@@ -70,6 +75,7 @@ export class ReadBarrier {
     this.#nextId = options.nextId;
     this.#timeoutMs = options.timeoutMs;
     this.#stats = options.stats ?? new ConsensusStats();
+    this.#logger = options.logger;
   }
 
   /** Resolves when a read of the state machine is linearizable as of this call. */
@@ -160,17 +166,27 @@ export class ReadBarrier {
     this.#requestIds.add(id);
     const context = new Uint8Array(8);
     new DataView(context.buffer).setBigUint64(0, id);
-    this.#retryAfter(RETRY_MS);
+    this.#retryAfter(RETRY_MS, id);
     this.#requestReadIndex(context);
   }
 
-  #retryAfter(delayMs: number): void {
+  /** `awaitedId` is the request that is late after this delay, if there is one. */
+  #retryAfter(delayMs: number, awaitedId?: bigint): void {
     this.#retryTimer?.cancel();
     this.#retryTimer = this.#clock.after(delayMs, () => {
       if (this.#clock.monotonicMs() - this.#startedMs >= this.#timeoutMs) {
         this.#stats.slowReads++;
-        this.#failBatch("timeout");
-      } else this.#sendRequest();
+        this.#logger?.warn("timed out waiting for read index response (local node might have slow network)", {
+          timeout: goDurationText(this.#timeoutMs),
+        });
+        return this.#failBatch("timeout");
+      }
+      if (awaitedId !== undefined)
+        this.#logger?.warn("waiting for ReadIndex response took too long, retrying", {
+          "sent-request-id": awaitedId,
+          "retry-timeout": goDurationText(delayMs),
+        });
+      this.#sendRequest();
     });
   }
 

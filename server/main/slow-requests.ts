@@ -1,14 +1,6 @@
 import type { Message } from "@bufbuild/protobuf";
 import type { LogFields } from "../ports/logger.ts";
-import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
-import {
-  RangeRequestSchema,
-  type DeleteRangeResponse,
-  type RangeRequest,
-  type RangeResponse,
-  type TxnRequest,
-  type TxnResponse,
-} from "../proto/gen/rpc_pb.js";
+import type { DeleteRangeResponse, RangeResponse, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
 import { requestText } from "../proto/request-text.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod } from "../rpc/service.ts";
@@ -32,9 +24,6 @@ const COUNT_FUNCTIONS: Readonly<Record<string, CountFunction>> = {
   },
 };
 
-/** The kinds of entries that are safe to log, because they contain no password or token. */
-const LOGGABLE_ENTRY_KINDS = ["range", "put", "deleteRange", "txn", "compaction", "leaseGrant", "leaseRevoke"] as const;
-
 /**
  * Returns the fields of etcd's "request stats" log line. As in etcd, methods that are not in `COUNT_FUNCTIONS` get
  * counts of -1 and no content.
@@ -53,14 +42,4 @@ export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs
     "response size": counts ? call.responseBytes : -1,
     "request content": counts ? requestText(method.input, request as Message) : "",
   };
-}
-
-/**
- * Describes a read or a Raft entry for the log line "apply request took too long". Returns undefined if the kind of
- * entry is not in `LOGGABLE_ENTRY_KINDS`, because the entry could contain a secret.
- */
-export function slowApplyText(request: InternalRaftRequest | RangeRequest): string | undefined {
-  if (request.$typeName === "etcdserverpb.RangeRequest") return requestText(RangeRequestSchema, request);
-  const field = LOGGABLE_ENTRY_KINDS.find((name) => request[name] !== undefined);
-  return field && requestText(InternalRaftRequestSchema, { [field]: request[field] });
 }

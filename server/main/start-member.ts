@@ -1,4 +1,5 @@
 import { ExplainedError } from "../base/explained-error.ts";
+import { goDurationText } from "../base/go-duration.ts";
 import { resolve } from "node:path";
 import type { Config } from "../config/config.ts";
 import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
@@ -34,7 +35,7 @@ import { nodeConfig } from "./node-config.ts";
 import { RemovedError } from "./removed-error.ts";
 import { peerServerName, withServerName } from "./listeners/peer-server-name.ts";
 import { peerClientTls, type PeerTlsSettings } from "./listeners/peer-tls.ts";
-import { slowApplyText } from "./slow-requests.ts";
+import { slowApplyFields } from "./slow-apply-fields.ts";
 import { swappedDataAdvice } from "./swapped-data.ts";
 import type { DataVerifier } from "./verification/data-verifier.ts";
 import { standaloneLocks } from "./lock-folder.ts";
@@ -108,7 +109,7 @@ export async function startMember({
   const node = await startNode(
     { ...rest, cluster: { ...cluster, expectedIdentity: supervision?.joinsAs } },
     {
-      disk: measuredDisk(disk, folder.wal, stats.log),
+      disk: measuredDisk(disk, folder.wal, stats.log, logger),
       stats,
       folder,
       freeBytes,
@@ -186,11 +187,12 @@ function createStats({ warningApplyDurationMs }: Config, logger: Logger): NodeSt
   return new NodeStats({
     nowMs: () => nodeClock.monotonicMs(),
     slowApplyMs: warningApplyDurationMs,
-    onSlowApply(operation, tookMs, request) {
-      const took = `${tookMs.toFixed(3)}ms`;
-      const expected = `${String(warningApplyDurationMs)}ms`;
-      const text = slowApplyText(request) ?? operation;
-      logger.warn("apply request took too long", { took, "expected-duration": expected, request: text });
+    onSlowApply(request, tookMs, result) {
+      logger.warn("apply request took too long", {
+        took: goDurationText(tookMs),
+        "expected-duration": goDurationText(warningApplyDurationMs),
+        ...slowApplyFields(request, result),
+      });
     },
   });
 }

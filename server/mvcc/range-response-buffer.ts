@@ -17,6 +17,8 @@ const MARGIN_BYTES = 64;
  */
 export class RangeResponseBuffer {
   readonly length: number;
+  /** The number of records that have been added. */
+  count = 0;
   #writer: WireWriter | undefined;
 
   /** Allocates space for records whose fields have this total length. */
@@ -43,11 +45,13 @@ export class RangeResponseBuffer {
   }
 
   add(records: readonly Uint8Array[]): Slices<void> {
+    this.count += records.length;
     return writeRecords(this.#requireWriter(), KVS_TAG, records);
   }
 
   /** Returns the writer with which the caller must write the next record, which has this length. */
   beginRecord(length: number): WireWriter {
+    this.count++;
     const writer = this.#requireWriter();
     writer.byte(KVS_TAG);
     writer.varint(length);

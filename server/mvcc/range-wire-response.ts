@@ -69,6 +69,11 @@ export class RangeWireResponse extends WireResponse implements RangeResponse {
     return (this.#kvs ??= this.#decodeRecords());
   }
 
+  /** The length of `kvs`, without decoding them. */
+  get recordCount(): number {
+    return this.#responseBuffer?.count ?? this.#records.length;
+  }
+
   *measure(): Slices<number> {
     if (this.#frame.strip) this.#records = yield* stripRecords(this.#records, this.#frame.strip);
     return this.#size();

@@ -62,6 +62,7 @@ export function makeRequestComponents(options: RequestComponentsOptions): Reques
     },
     applied,
     stats: stats.consensus,
+    logger: dependencies.logger,
     clock,
     nextId,
     timeoutMs,

@@ -102,7 +102,7 @@ export function makeStateComponents(
       ...config,
     }),
     indexSaver,
-    snapshots: new SnapshotSource({ ...reads, logger, knownDamage }),
+    snapshots: new SnapshotSource({ ...reads, clock, logger, knownDamage }),
     installer: new SnapshotInstaller({
       ...reads,
       disk,

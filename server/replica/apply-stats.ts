@@ -1,19 +1,21 @@
 import { Distribution, doublingBounds } from "../base/distribution.ts";
-import type { Fault } from "../base/domain-error.ts";
+import { DomainError, type Fault } from "../base/domain-error.ts";
 import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
-import type { RangeRequest } from "../proto/gen/rpc_pb.js";
+import type { RangeRequest, TxnRequest } from "../proto/gen/rpc_pb.js";
 import { OperationDurations, operationName, type OperationStats } from "./operation-durations.ts";
 
 /** etcd's default for --warning-apply-duration. */
 const SLOW_APPLY_MS = 100;
 const BOUNDS_SECONDS = doublingBounds(0.0001, 20);
 
-/** Called for every request that took longer than --warning-apply-duration. */
-export type SlowRequestListener = (
-  operation: string,
-  tookMs: number,
-  request: InternalRaftRequest | RangeRequest,
-) => void;
+/** A log entry's request, or a read. */
+export type TimedRequest = InternalRaftRequest | RangeRequest | TxnRequest;
+
+/**
+ * Called for every request that took longer than --warning-apply-duration. `result` is the error or the response. It is
+ * undefined for an entry that succeeded, whose response is built later.
+ */
+export type SlowRequestListener = (request: TimedRequest, tookMs: number, result: unknown) => void;
 
 /** The durations of applied requests and of reads, by operation. */
 export class ApplyStats {
@@ -31,15 +33,13 @@ export class ApplyStats {
 
   /** Records that the request of a log entry was applied. */
   onApplied(request: InternalRaftRequest, fault: Fault | undefined, tookMs: number): void {
-    const operation = operationName(request);
     // As in etcd, the fault "compacted" counts as a success.
-    this.#applied.observe(operation, fault === undefined || fault === "compacted", tookMs);
-    this.#reportIfSlow(operation, tookMs, request);
+    this.#applied.observe(operationName(request), fault === undefined || fault === "compacted", tookMs);
+    if (tookMs > this.#slowMs) this.reportIfSlow(request, tookMs, fault && new DomainError(fault));
   }
 
-  onRange(request: RangeRequest, hasSucceeded: boolean, tookMs: number): void {
+  onRange(hasSucceeded: boolean, tookMs: number): void {
     (hasSucceeded ? this.rangeSucceeded : this.rangeFailed).observe(tookMs / 1000);
-    this.#reportIfSlow("Range", tookMs, request);
   }
 
   /** The operations that have been applied so far. */
@@ -47,9 +47,9 @@ export class ApplyStats {
     return this.#applied.all;
   }
 
-  #reportIfSlow(operation: string, tookMs: number, request: InternalRaftRequest | RangeRequest): void {
+  reportIfSlow(request: TimedRequest, tookMs: number, result: unknown): void {
     if (tookMs <= this.#slowMs) return;
     this.slowCount++;
-    this.#onSlow(operation, tookMs, request);
+    this.#onSlow(request, tookMs, result);
   }
 }

@@ -54,7 +54,7 @@ export function kvService(
     range(request, call) {
       refuseOnLearner(node, request.serializable);
       checkRange(request);
-      return withLatencyMetric(node, "Range", () => {
+      return timedRange(node, request, () => {
         const consistencyWait = awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Range"](request), call);
         return consistencyWait
           ? consistencyWait.then(() => authorizedRange(request, call))
@@ -79,8 +79,7 @@ export function kvService(
       refuseOnLearner(node);
       const check = node.read(checkTxn(request, limits.maxTxnOps), call);
       if (check) await check;
-      if (isReadOnly(request))
-        return withLatencyMetric(node, "ReadonlyTxn", () => readTxn(node, access, call, request));
+      if (isReadOnly(request)) return timedReadTxn(node, access, call, request);
       const checked =
         deletesRange(request) || readsRange(request)
           ? await prepareMemory(node, access, call, { case: "requestTxn", value: request })
@@ -129,20 +128,18 @@ function range(node: Node, request: RangeRequest, call: CallContext): RangeRespo
   return observeOutcome(
     () => executeRange(node, request, call),
     (isSuccess) => {
-      node.stats.apply.onRange(request, isSuccess, node.clock.monotonicMs() - startMs);
+      node.stats.apply.onRange(isSuccess, node.clock.monotonicMs() - startMs);
     },
   );
 }
 
-/**
- * Runs a read and, if etcd 3.7's latency metrics are enabled, records its total duration. That duration includes the
- * wait for linearizability.
- */
-function withLatencyMetric<T>(node: Node, type: "Range" | "ReadonlyTxn", read: () => T | Promise<T>): T | Promise<T> {
-  if (!node.machine.compatibility.hasLatencyMetrics) return read();
+/** Runs a Range call and records its total duration. As in etcd, that includes the wait for linearizability. */
+function timedRange<T>(node: Node, request: RangeRequest, read: () => T | Promise<T>): T | Promise<T> {
   const startMs = node.clock.monotonicMs();
-  return observeOutcome(read, (isSuccess) => {
-    node.stats.requests.observe(type, isSuccess, node.clock.monotonicMs() - startMs);
+  return observeOutcome(read, (isSuccess, result) => {
+    const tookMs = node.clock.monotonicMs() - startMs;
+    if (node.machine.compatibility.hasLatencyMetrics) node.stats.requests.observe("Range", isSuccess, tookMs);
+    node.stats.apply.reportIfSlow(request, tookMs, result);
   });
 }
 
@@ -177,8 +174,24 @@ function bytesBeforePlanning(memory: CallAccount | undefined, ranges: readonly R
   return ranges.reduce((max, request) => Math.max(max, unreservedPlanBytes(request)), 0);
 }
 
+/** Runs a read-only transaction. As in etcd, the wait for linearizability does not make it a slow request. */
+async function timedReadTxn(node: Node, access: Access, call: CallContext, request: TxnRequest): Promise<TxnResponse> {
+  const { clock, stats } = node;
+  const startMs = clock.monotonicMs();
+  let readStartMs: number | undefined;
+  const read = async (): Promise<TxnResponse> => {
+    await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Txn"](request), call);
+    readStartMs = clock.monotonicMs();
+    return readTxn(node, access, call, request);
+  };
+  return observeOutcome(read, (isSuccess, result) => {
+    const endMs = clock.monotonicMs();
+    if (node.machine.compatibility.hasLatencyMetrics) stats.requests.observe("ReadonlyTxn", isSuccess, endMs - startMs);
+    if (readStartMs !== undefined) stats.apply.reportIfSlow(request, endMs - readStartMs, result);
+  });
+}
+
 async function readTxn(node: Node, access: Access, call: CallContext, request: TxnRequest): Promise<TxnResponse> {
-  await awaitConsistency(node, consistencyLevels["/etcdserverpb.KV/Txn"](request), call);
   if (!access.isEnabled) return executeReadTxn(node, request, call);
   const check = (caller: Caller): void => checkTxnPermitted(node.machine, caller, request);
   return access.authorizedRead(call, check, () => executeReadTxn(node, request, call));

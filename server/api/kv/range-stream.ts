@@ -78,7 +78,7 @@ async function sendSorted(
 ): Promise<void> {
   refuseIfCorrupt(node);
   const { mvcc } = node.machine;
-  const message = await node.read(buildChunkMessage(node, request, readRange(mvcc, mvcc, request)), call);
+  const message = await node.read(buildChunkMessage(node, readRange(mvcc, mvcc, request)), call);
   checkPermission();
   if (!call.send(message)) await drainWithTimeout(call, node.clock);
 }
@@ -107,7 +107,7 @@ async function sendChunks(
     const chunks = new RangeChunks(mvcc, mvcc, request);
     while (!chunks.isDone) {
       const { read } = await pinnedReads.run(chunks.next(), call);
-      const message = pinnedReads.run(buildChunkMessage(node, request, read), call);
+      const message = pinnedReads.run(buildChunkMessage(node, read), call);
       // A rejection is handled later, when this message is awaited.
       message.catch(() => undefined);
       // LevelDB reads this chunk while the previous one is assembled and sent.
@@ -120,16 +120,12 @@ async function sendChunks(
   }
 }
 
-function* buildChunkMessage(
-  node: Node,
-  request: RangeRequest,
-  read: Fetching<RangeWireResponse>,
-): Fetching<StreamedRange> {
+function* buildChunkMessage(node: Node, read: Fetching<RangeWireResponse>): Fetching<StreamedRange> {
   const startMs = node.clock.monotonicMs();
   const chunk = yield* read;
   // Only the last chunk has a header.
   const message = new StreamedRange(chunk.header ? completeHeader(node, chunk) : chunk);
   yield* message.encode();
-  node.stats.apply.onRange(request, true, node.clock.monotonicMs() - startMs);
+  node.stats.apply.onRange(true, node.clock.monotonicMs() - startMs);
   return message;
 }

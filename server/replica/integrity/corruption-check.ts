@@ -93,11 +93,20 @@ export class CorruptionCheck {
    * data at the same revision.
    */
   async runInitialCheck(): Promise<void> {
-    const { hashing, logger } = this.#options;
+    const { selfId, hashing, logger } = this.#options;
     const local = await hashing.hashKv(0).catch(unlessUnreadable);
     if (!local) return logger.warn("skipped the initial corruption check, because a record is unreadable");
     logger.info("starting initial corruption check", { revision: local.revision, hash: local.hash });
-    const responses = await this.#fetchPeerHashes(local.revision);
+    const responses = await this.#fetchPeerHashes(local.revision, ({ id, peerUrls }) =>
+      logger.warn("cannot fetch hash from slow remote peer", {
+        "local-member-id": hexId(selfId),
+        "local-member-revision": local.revision,
+        "local-member-compact-revision": local.compactRevision,
+        "local-member-hash": local.hash,
+        "remote-peer-id": hexId(id),
+        "remote-peer-endpoints": peerUrls,
+      }),
+    );
     const differing = responses.filter(({ response }) => hashesDiffer(local, response));
     if (differing.length > 0) {
       const peers = differing.map(({ member }) => hexId(member.id)).join(", ");
@@ -196,10 +205,11 @@ export class CorruptionCheck {
 
   /**
    * Requests the peers' hashes, and returns the responses that arrived. A peer that is down, is behind or has compacted
-   * further has no hash to compare.
+   * further has no hash to compare. `onBehind` replaces the warning about a peer that is behind.
    */
   async #fetchPeerHashes(
     revision: number,
+    onBehind?: (member: Member) => void,
   ): Promise<readonly { readonly member: Member; readonly response: PeerHashKv }[]> {
     const { calls, logger } = this.#options;
     const responses = await Promise.all(
@@ -208,10 +218,12 @@ export class CorruptionCheck {
           return { member, response: await calls.hashKv(member.peerUrls, revision, HASH_TIMEOUT_MS) };
         } catch (error) {
           const reason = error instanceof DomainError ? error.fault : String(error);
-          logger.warn("failed to get a peer's hash for the corruption check", {
-            "remote-peer-id": hexId(member.id),
-            reason,
-          });
+          if (onBehind && reason === "future-revision") onBehind(member);
+          else
+            logger.warn("failed to get a peer's hash for the corruption check", {
+              "remote-peer-id": hexId(member.id),
+              reason,
+            });
           return undefined;
         }
       }),

@@ -1,5 +1,7 @@
 import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
+import { formatByteSize } from "../../base/format-byte-size.ts";
+import { goDurationText } from "../../base/go-duration.ts";
 import { ALL_BUCKETS, bucketRange, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
 import { namedRecords } from "../../backend/damaged-rows.ts";
 import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
@@ -7,6 +9,7 @@ import type { StoreRow, StoreScan } from "../../backend/store.ts";
 import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
 import type { AppliedPosition } from "../../backend/write-buffer.ts";
 import { V2Store } from "../../cluster/v2-store.ts";
+import type { Clock, Timer } from "../../ports/clock.ts";
 import type { KnownDamage } from "../../ports/known-damage.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { SnapshotBody } from "../../ports/network.ts";
@@ -28,6 +31,9 @@ import type { WorkQueue } from "../../scheduling/work-queue.ts";
 const SLICE_BYTES = 256 * 1024;
 /** The slice of large rows in a snapshot for a follower. Clients get no such slices, because each costs memory. */
 const FOLLOWER_SLICE_BYTES = 1024 * 1024;
+/** As in etcd, a transfer is slow if it takes longer than this, and longer than it would at `EXPECTED_BYTES_PER_MS`. */
+const MIN_SLOW_TRANSFER_MS = 30_000;
+const EXPECTED_BYTES_PER_MS = (100 * 1024 * 1024) / 1000;
 
 /** A snapshot of the state at one log position. */
 export interface TakenSnapshot extends SnapshotBody {
@@ -44,6 +50,7 @@ export interface SnapshotSourceOptions {
   /** Tracks open scans of the store. A snapshot's scan is registered here until the snapshot is released. */
   readonly scanPins: Pins;
   readonly workQueue: WorkQueue;
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly knownDamage: KnownDamage;
   readonly records: RecordSource;
@@ -109,8 +116,10 @@ export class SnapshotSource {
       view: this.#openView(isUncompacted),
     }));
     const unpin = scanPins.pin();
+    let warnings: Timer | undefined;
     const release = async (): Promise<void> => {
       stop();
+      warnings?.cancel();
       unpin();
       await Promise.all([view.before.close(), view.records.close(), view.after.close()]);
     };
@@ -123,6 +132,7 @@ export class SnapshotSource {
       const layout = usesTotals ? reservedLayout(countedLayout, totals) : countedLayout;
       const sizeBytes = databaseBytes(layout);
       logger.info("sending database snapshot", { size: sizeBytes, index: position.index });
+      warnings = this.#warnWhileSlow(sizeBytes);
       return {
         position,
         sizeBytes,
@@ -135,6 +145,15 @@ export class SnapshotSource {
       await release();
       throw error;
     }
+  }
+
+  #warnWhileSlow(bytes: number): Timer {
+    const { clock, logger } = this.#options;
+    const startMs = clock.monotonicMs();
+    return clock.every(Math.max(MIN_SLOW_TRANSFER_MS, bytes / EXPECTED_BYTES_PER_MS), () => {
+      const taking = goDurationText(clock.monotonicMs() - startMs);
+      logger.warn("snapshotting taking too long to transfer", { taking, bytes, size: formatByteSize(bytes) });
+    });
   }
 
   /** Returns a function that checks that no compaction has changed the key index from now on. */

@@ -11,11 +11,13 @@ describe("ReadBarrier", () => {
   let applied: AppliedIndex;
   let requests: Uint8Array[];
   let barrier: ReadBarrier;
+  let warnings: unknown[];
 
   beforeEach(() => {
     clock = new ManualClock();
     applied = new AppliedIndex(5);
     requests = [];
+    warnings = [];
     let id = 0n;
     barrier = new ReadBarrier({
       applied,
@@ -23,6 +25,7 @@ describe("ReadBarrier", () => {
       requestReadIndex: (context) => void requests.push(context),
       nextId: () => ++id,
       timeoutMs: 2000,
+      logger: { warn: (...line: unknown[]) => warnings.push(line) } as never,
     });
   });
 
@@ -106,6 +109,21 @@ describe("ReadBarrier", () => {
     const rejected = expect(reader).rejects.toThrow("timeout");
     clock.advance(2500);
     await rejected;
+    expect(warnings).toEqual([
+      ...[1n, 2n, 3n].map((id) => [
+        "waiting for ReadIndex response took too long, retrying",
+        { "sent-request-id": id, "retry-timeout": "500ms" },
+      ]),
+      ["timed out waiting for read index response (local node might have slow network)", { timeout: "2s" }],
+    ]);
+  });
+
+  test("logs no late response when it repeats a request for a new leader", async () => {
+    void barrier.wait();
+    await nextIteration();
+    barrier.onLeaderChanged();
+    clock.advance(0);
+    expect([requests.length, warnings]).toEqual([2, []]);
   });
 
   test("asks a new leader again at once for the readers whose request went to the old one", async () => {

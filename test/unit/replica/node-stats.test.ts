@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { RangeRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { ApplyStats } from "../../../server/replica/apply-stats.ts";
 import { HeartbeatMonitor } from "../../../server/consensus/heartbeat-monitor.ts";
@@ -37,9 +37,14 @@ test("ApplyStats reports slow requests to its listener", () => {
   const slowRequests: unknown[] = [];
   const stats = new ApplyStats(100, (...slow) => slowRequests.push(slow));
   const request = create(RangeRequestSchema);
-  stats.onRange(request, true, 100);
-  stats.onRange(request, true, 101);
-  expect(slowRequests).toEqual([["Range", 101, request]]);
+  const entry = create(InternalRaftRequestSchema, { put: {} });
+  stats.reportIfSlow(request, 100, "fast");
+  stats.reportIfSlow(request, 101, "slow");
+  stats.onApplied(entry, "lease-not-found", 102);
+  expect(slowRequests).toEqual([
+    [request, 101, "slow"],
+    [entry, 102, expect.objectContaining({ fault: "lease-not-found" })],
+  ]);
 });
 
 describe("NodeStats", () => {
@@ -76,8 +81,8 @@ describe("NodeStats", () => {
 
 test("a heartbeat is late if the same leader sent the previous one to that peer more than two ticks earlier", () => {
   const clock = new ManualClock();
-  let lateCount = 0;
-  const monitor = new HeartbeatMonitor(100, () => lateCount++);
+  const [{ log }, warn] = [new NodeStats(), vi.fn()];
+  const monitor = new HeartbeatMonitor(100, log, { warn } as never);
   const send = (to: bigint, type: Message["type"] = MessageType.Heartbeat): void => {
     monitor.onSending(makeMessage({ type, to }), clock);
   };
@@ -87,13 +92,19 @@ test("a heartbeat is late if the same leader sent the previous one to that peer 
   clock.advance(201);
   send(3n);
   send(2n, MessageType.App);
-  expect(lateCount).toBe(0);
+  expect(log.lateHeartbeats).toBe(0);
   send(2n);
-  expect(lateCount).toBe(1);
+  expect(log.lateHeartbeats).toBe(1);
   monitor.reset();
   clock.advance(1000);
   send(2n);
-  expect(lateCount).toBe(1);
+  expect(log.lateHeartbeats).toBe(1);
+  expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining("failed to send out heartbeat on time"), {
+    to: "2",
+    "heartbeat-interval": "100ms",
+    "expected-duration": "200ms",
+    "exceeded-duration": "1ms",
+  });
 });
 
 test("a scrape before the log has opened finds no pending proposals and no retained segments", () => {

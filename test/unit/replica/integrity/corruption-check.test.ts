@@ -1,4 +1,4 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { DomainError } from "../../../../server/base/domain-error.ts";
 import {
   CorruptionCheck,
@@ -112,6 +112,15 @@ describe("the initial check", () => {
     const { check, requests, proposed } = setUp([[20, 5]], peers);
     await expect(check.runInitialCheck()).resolves.toBeUndefined();
     expect([requests.length, proposed]).toEqual([peers.length, []]);
+  });
+
+  test("logs a peer that is behind with etcd's line, and passes", async () => {
+    using warn = vi.spyOn(logger, "warn");
+    await setUp([[30, 5]], [behindRevision30, unreachablePeer]).check.runInitialCheck();
+    expect(warn.mock.calls).toMatchObject([
+      ["cannot fetch hash from slow remote peer", { "remote-peer-id": "2", "local-member-revision": 30 }],
+      ["failed to get a peer's hash for the corruption check", { "remote-peer-id": "3" }],
+    ]);
   });
 
   test("fails if a peer has a different hash, and names that peer", async () => {

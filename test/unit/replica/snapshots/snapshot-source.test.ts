@@ -64,6 +64,7 @@ describe("an outgoing snapshot", () => {
       flusher,
       scanPins,
       workQueue: new WorkQueue(clock, SLICED_WORK),
+      clock,
       logger,
     });
   });
@@ -86,6 +87,20 @@ describe("an outgoing snapshot", () => {
     expect((await readAll(snapshot)).equals(snapshotBytes)).toBe(true);
     await snapshot.release();
     expect(scanPins.count).toBe(0);
+  });
+
+  test("a snapshot is logged as slow every 30 seconds until it is released", async () => {
+    using warn = vi.spyOn(logger, "warn");
+    const snapshot = await source.take();
+    clock.advance(89_999);
+    await snapshot.release();
+    clock.advance(60_000);
+    expect(warn.mock.calls).toEqual(
+      ["30s", "1m0s"].map((taking) => [
+        "snapshotting taking too long to transfer",
+        { taking, bytes: snapshot.sizeBytes, size: expect.stringMatching(/^1\.\d MB$/) },
+      ]),
+    );
   });
 
   test("a snapshot is the same if unreadable records come from a peer, despite later writes", async () => {
