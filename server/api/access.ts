@@ -165,6 +165,8 @@ export class Access {
     const caller = this.#isLoginIntact(call) ? this.#currentCaller(call) : resolved;
     if (caller) {
       this.rememberCaller(call, caller);
+      const usage = call.consumer?.memory?.usage;
+      if (usage) usage.user = caller.username;
       call.audit?.onAuthenticated(caller.username);
       return caller;
     }

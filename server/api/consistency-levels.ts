@@ -97,6 +97,7 @@ export const consistencyLevels = {
   "/kvorum.v1.Membership/Replace": "log",
   "/kvorum.v1.Membership/AddStandby": "log",
   "/kvorum.v1.Membership/Switchover": "log",
+  "/kvorum.v1.Activity/Report": "own-state",
   "/grpc.health.v1.Health/Check": "own-state",
   "/grpc.health.v1.Health/Watch": "own-state",
 } as const satisfies Readonly<

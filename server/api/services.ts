@@ -1,4 +1,5 @@
 import { Health } from "../proto/gen/health_pb.js";
+import { Activity } from "../proto/gen/kvorum_activity_pb.js";
 import { Membership } from "../proto/gen/kvorum_membership_pb.js";
 import {
   Auth,
@@ -30,6 +31,7 @@ import type { Node } from "../node/node.ts";
 import type { ActivePolicy } from "../policy/active-policy.ts";
 import type { PasswordHasher } from "../ports/password-hasher.ts";
 import { Access, type TokenScheme } from "./access.ts";
+import { activityService, type ActivitySource } from "./admin/activity-service.ts";
 import { authService } from "./admin/auth-service.ts";
 import { clusterService } from "./admin/cluster-service.ts";
 import { electionService } from "./concurrency/election-service.ts";
@@ -65,6 +67,7 @@ export interface ServiceAuth {
 /** The features that a member may run without. */
 export interface ServiceFeatures extends Pick<WrapperOptions, "tracer" | "auditLog"> {
   readonly policy?: ActivePolicy | undefined;
+  readonly activity?: ActivitySource | undefined;
   /** Tells whether only the operator may call the member at the moment. */
   readonly isHeld?: (() => boolean) | undefined;
 }
@@ -74,7 +77,7 @@ export function clientServices(
   node: Node,
   limits: ServiceLimits,
   auth: ServiceAuth,
-  { policy, tracer, auditLog, isHeld }: ServiceFeatures = {},
+  { policy, activity, tracer, auditLog, isHeld }: ServiceFeatures = {},
 ): readonly BoundMethod[] {
   const { hasher, tokens, trustsCertificates } = auth;
   const access = new Access({ node, tokens, trustsCertificates });
@@ -117,6 +120,7 @@ export function clientServices(
     ...bindService(Lock, lockService({ node, access, kv, lease })),
     ...bindService(Election, electionService({ node, access, kv, lease })),
     ...bindService(Membership, membershipService(node, access)),
+    ...(activity ? bindService(Activity, activityService(node, access, activity)) : []),
     ...bindService(Auth, authService({ node, access, hasher })),
     ...bindService(
       Health,

@@ -1,6 +1,7 @@
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { GenService, GenServiceMethods } from "@bufbuild/protobuf/codegenv2";
 import { unreachable } from "../base/assert.ts";
+import { Activity } from "../proto/gen/kvorum_activity_pb.js";
 import { Membership } from "../proto/gen/kvorum_membership_pb.js";
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../proto/gen/rpc_pb.js";
 import { Election } from "../proto/gen/v3election_pb.js";
@@ -83,6 +84,8 @@ export class Client {
   readonly election: Calls<typeof Election>;
   /** Kvorum's own membership service. etcd does not provide it. */
   readonly membership: Calls<typeof Membership>;
+  /** Kvorum's own report of a member's waits and load, which `kvorum top` shows. */
+  readonly activity: Calls<typeof Activity>;
   readonly #endpoints: Endpoints;
   readonly #login: Login;
 
@@ -100,6 +103,7 @@ export class Client {
     this.lock = serviceCalls(connection, Lock);
     this.election = serviceCalls(connection, Election);
     this.membership = serviceCalls(connection, Membership);
+    this.activity = serviceCalls(connection, Activity);
   }
 
   /**

@@ -10,6 +10,7 @@ const READ_METHODS = new Set([
   "/etcdserverpb.Maintenance/Status",
   "/etcdserverpb.Maintenance/Hash",
   "/etcdserverpb.Maintenance/HashKV",
+  "/kvorum.v1.Activity/Report",
 ]);
 
 /** The error messages, from grpc-js or from this client, of a call that was never sent. */

@@ -440,6 +440,7 @@ export class Consensus implements Log {
       network: this.#network,
       heartbeats: new HeartbeatMonitor(tickMs, stats, logger),
       diskStallDetector: this.#impairment.wal,
+      syncedAppends: stats.syncedAppends,
       holdsProposals: () => this.#impairment.holdsProposals,
       leadership: this.#leadership,
       beforeRun: () => this.#appends.release(),

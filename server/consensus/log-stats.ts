@@ -1,4 +1,6 @@
 import { Distribution, doublingBounds } from "../base/distribution.ts";
+import type { NodeId } from "../base/ids.ts";
+import type { IoLatency } from "../base/io-latency.ts";
 
 /** etcd's histogram buckets for disk latency, from 1 millisecond to 8 seconds. */
 export const DISK_BOUNDS_S = doublingBounds(0.001, 14);
@@ -13,4 +15,11 @@ export class LogStats {
   lateHeartbeats = 0;
   /** Returns the size of the WAL segments that are kept only for other members. */
   retainedBytes = (): number => 0;
+  /** Receives the result of each probe of a peer. */
+  onRoundTrip: ((peer: NodeId, seconds: number) => void) | undefined;
+  readonly syncedAppends: IoLatency | undefined;
+
+  constructor(syncedAppends?: IoLatency) {
+    this.syncedAppends = syncedAppends;
+  }
 }

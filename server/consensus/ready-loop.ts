@@ -14,6 +14,7 @@ import type { HeartbeatMonitor } from "./heartbeat-monitor.ts";
 import type { Leadership } from "./leadership.ts";
 import { mergeMessages } from "./merge-messages.ts";
 import type { DiskStallDetector } from "./disk-stall-detector.ts";
+import type { IoLatency } from "../base/io-latency.ts";
 
 /** The maximum number of proposal batches that are submitted in one event-loop iteration. */
 const MAX_BATCHES_PER_ITERATION = 4;
@@ -29,6 +30,7 @@ export interface ReadyLoopOptions {
   readonly client: Pick<LogClient, "proposals" | "onCommitted" | "onReadState" | "snapshots">;
   readonly heartbeats?: HeartbeatMonitor | undefined;
   readonly diskStallDetector?: DiskStallDetector | undefined;
+  readonly syncedAppends?: IoLatency | undefined;
   /** Checks whether this member's own proposals must wait, because they would probably be lost. */
   readonly holdsProposals?: (() => boolean) | undefined;
   readonly leadership: Leadership;
@@ -269,6 +271,7 @@ export class ReadyLoop {
     const isDeferred = !sync && (!hardState || this.#deferredCommit.tryDefer(this.#hardState.commit));
     if (hardState) this.#hardState = hardState;
     const written = this.#options.wal.append({ entries, hardState, snapshot: snapshot?.metadata, sync, isDeferred });
+    if (sync) this.#options.syncedAppends?.watch(written);
     return this.#options.diskStallDetector?.watch(written) ?? written;
   }
 

@@ -3,6 +3,7 @@ import { DomainError } from "../base/domain-error.ts";
 import type { ClientGuard } from "../ports/client-guard.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { CallAccount } from "../memory/call-account.ts";
+import type { CallObservers } from "../rpc/call-observers.ts";
 import { CallRecord } from "../rpc/call-record.ts";
 import type { BoundMethod, StreamCall } from "../rpc/service.ts";
 import { statusOf } from "../rpc/fault-status.ts";
@@ -33,7 +34,7 @@ export interface JsonExchange {
   readonly drained: () => Promise<void>;
 }
 
-export interface JsonCallOptions {
+export interface JsonCallOptions extends CallObservers {
   readonly maxReceiveBytes: number;
   /** Tracks the memory that clients use (`grpc/socket-accounts`). */
   readonly accounts: {
@@ -42,8 +43,6 @@ export interface JsonCallOptions {
   };
   readonly guard: ClientGuard;
   readonly clock: Clock;
-  readonly onCallStart?: ((method: BoundMethod, clientVersion: string | undefined) => void) | undefined;
-  readonly onCallEnd?: ((method: BoundMethod, code: Code, durationMs: number, record?: CallRecord) => void) | undefined;
 }
 
 type StreamMethod = Extract<BoundMethod, { readonly kind: "server_streaming" | "bidi_streaming" }>;
@@ -51,13 +50,13 @@ type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
 /** Runs a unary call and returns its response as JSON. Rejects with an RpcError. */
 export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<string> {
-  const record = new CallRecord(exchange.call.remote);
-  return runCall(method, exchange.call, record, options, async () => {
+  return runCall(method, exchange.call, options, async (record) => {
     const { call } = exchange;
     const { memory } = call;
     const text = await firstText(exchange.requests);
     const request = await decodeRequest(method, text, options.maxReceiveBytes, call, (bytes) => memory.charge(bytes));
-    [record.request, record.requestBytes] = [request, text.length];
+    [record.request, record.requests, record.requestBytes] = [request, 1, text.length];
+    record.start(text.length);
     const response = await memory.runHandler(() => method.handle(request, call));
     // Await only if the call has to wait for memory. Otherwise another call could check the memory budget before this
     // response is counted in it.
@@ -68,17 +67,23 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     [record.response, record.responseBytes] = [response, bytes.length];
     // The protobuf stays in memory until it is converted.
     memory.onEncoded(method, bytes.length * (memory.copies + 1));
+    record.finish(bytes.length);
     return encodedResponseToJson(method, bytes, call);
   });
 }
 
 /** Runs a streaming call, and sends `{"result": …}` for each response. Rejects with an RpcError. */
 export function callStream(method: StreamMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<void> {
-  return runCall(method, exchange.call, undefined, options, async () => {
+  return runCall(method, exchange.call, options, async (record) => {
     const { call } = exchange;
-    const lines = new ResponseLines(method, exchange, call);
+    const send = (line: string): boolean => {
+      record.responseBytes += line.length;
+      options.onStreamed?.(record);
+      return exchange.send(line);
+    };
+    const lines = new ResponseLines(method, { ...exchange, send }, call);
     const stream: StreamCall<unknown, unknown> = {
-      requests: decodeRequests(method, exchange, options),
+      requests: decodeRequests(method, exchange, options, record),
       consumer: call,
       send: (message) => lines.send(message),
       drained: () => lines.drained(),
@@ -122,6 +127,7 @@ async function* decodeRequests(
   method: StreamMethod,
   { requests: texts, call }: JsonExchange,
   { maxReceiveBytes, clock }: JsonCallOptions,
+  record: CallRecord,
 ): AsyncGenerator<unknown> {
   let largestBytes = 0;
   // The largest request so far keeps counting toward the call's memory usage, because the handler's loop still
@@ -130,14 +136,19 @@ async function* decodeRequests(
     call.memory.charge(Math.max(0, bytes - largestBytes));
     largestBytes = Math.max(bytes, largestBytes);
   };
+  const decode = (text: string): unknown => {
+    record.requests++;
+    record.requestBytes += text.length;
+    return decodeRequest(method, text, maxReceiveBytes, call, chargeRequestMemory);
+  };
   if (method.kind === "server_streaming") {
-    yield await decodeRequest(method, await firstText(texts), maxReceiveBytes, call, chargeRequestMemory);
+    yield await decode(await firstText(texts));
     return;
   }
   let remainingLength = MAX_LENGTH_PER_ITERATION;
   try {
     for await (const text of texts) {
-      yield await decodeRequest(method, text, maxReceiveBytes, call, chargeRequestMemory);
+      yield await decode(text);
       remainingLength -= text.length + REQUEST_OVERHEAD_LENGTH;
       if (remainingLength > 0) continue;
       await nextIteration(clock);
@@ -151,13 +162,18 @@ async function* decodeRequests(
 async function runCall<T>(
   method: BoundMethod,
   call: GatewayCall,
-  record: CallRecord | undefined,
-  { guard, clock, onCallStart, onCallEnd }: JsonCallOptions,
-  run: () => Promise<T>,
+  { guard, clock, waitSources, onCallStart, onCallEnd }: JsonCallOptions,
+  run: (record: CallRecord) => Promise<T>,
 ): Promise<T> {
+  const record = new CallRecord(method, call.origin, call.memory.connection, waitSources);
+  call.memory.usage = record;
   const startMs = performance.now();
   onCallStart?.(method, call.metadata("client-api-version"));
-  const end = (code: Code): void => onCallEnd?.(method, code, performance.now() - startMs, record);
+  const end = (code: Code): void => {
+    record.finish(record.responseBytes);
+    onCallEnd?.(method, code, performance.now() - startMs, record);
+    record.request = record.response = undefined;
+  };
   const { timeoutMs } = call;
   const timedOut = Promise.withResolvers<never>();
   const deadline = timeoutMs === undefined ? undefined : clock.after(timeoutMs, timeOut);
@@ -169,7 +185,7 @@ async function runCall<T>(
     // Time out immediately, because a timer cannot fire in under a millisecond and a read may complete within this
     // event-loop iteration.
     if (timeoutMs !== undefined && timeoutMs < 1) timeOut();
-    const result = await (deadline === undefined ? run() : Promise.race([timedOut.promise, run()]));
+    const result = await (deadline === undefined ? run(record) : Promise.race([timedOut.promise, run(record)]));
     end(Code.OK);
     return result;
   } catch (error) {

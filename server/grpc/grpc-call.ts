@@ -5,7 +5,7 @@ import { ErrorCode } from "../http2/error-code.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
 import type { CallAccount } from "../memory/call-account.ts";
 import type { OutgoingStream } from "../memory/transport.ts";
-import type { CallRecord } from "../rpc/call-record.ts";
+import { CallRecord } from "../rpc/call-record.ts";
 import { statusOf } from "../rpc/fault-status.ts";
 import type { BoundMethod, CallContext, CallOrigin } from "../rpc/service.ts";
 import { INTERNAL_ERROR_STATUS, Code, type Status } from "../rpc/status.ts";
@@ -38,11 +38,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer, Outgoin
   isCancelled = false;
   protected readonly caller: Caller;
   protected readonly stream: HandledStream;
-  /**
-   * The request and response details that are passed to `onCallEnd`. Set only for a unary call, from the arrival of its
-   * request until the call ends.
-   */
-  protected record: CallRecord | undefined;
+  protected readonly record: CallRecord;
   readonly #headers: RequestHeaders;
   readonly #deadline: Deadline | undefined;
   /** When the handler started, or undefined if it has not. */
@@ -55,8 +51,10 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer, Outgoin
 
   protected abstract readonly method: BoundMethod;
 
-  constructor({ caller, stream, headers, timeoutMs }: IncomingCall) {
+  constructor({ caller, stream, headers, timeoutMs }: IncomingCall, method: BoundMethod) {
     this.memory = caller.session.openCall();
+    this.record = new CallRecord(method, caller, this.memory.connection, caller.options.waitSources);
+    this.memory.usage = this.record;
     this.memory.output = this;
     this.caller = caller;
     this.stream = stream;
@@ -172,7 +170,7 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer, Outgoin
    */
   protected begin(handle: () => void | Promise<void>): void {
     if (this.isCancelled || this.#isEnded) return;
-    this.#startMs = performance.now();
+    this.#startMs = this.record.start(this.record.requestBytes);
     const { options } = this.caller;
     options.onCallStart?.(this.method, this.metadata(CLIENT_VERSION_KEY));
     options.guard.run({ name: this.method.path, fail: () => this.cancelWithStatus(INTERNAL_ERROR_STATUS) }, handle);
@@ -185,8 +183,11 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer, Outgoin
     const sharedEncoding = this.method.encodeShared?.(message);
     const bytes = sharedEncoding?.own ?? this.method.encode(message);
     const length = sharedEncoding?.length ?? bytes.length;
-    if (this.method.kind === "unary") this.memory.onEncoded(this.method, length);
-    if (this.record) [this.record.response, this.record.responseBytes] = [message, length];
+    this.record.responseBytes += length;
+    if (this.method.kind === "unary") {
+      this.memory.onEncoded(this.method, length);
+      this.record.response = message;
+    } else options.onStreamed?.(this.record);
     options.onSent?.(this.method, length);
     if (!isBorrowedBuffer(bytes)) options.onGarbage?.(sharedEncoding?.allocatedBytes ?? length);
     if (!this.#hasSentHeaders) session.streams.respond(this.stream, RESPONSE_HEADERS);
@@ -203,9 +204,11 @@ export abstract class GrpcCall implements CallContext, ResponseConsumer, Outgoin
     this.#isEnded = true;
     this.#deadline?.cancel();
     const { session, options } = this.caller;
+    const { record } = this;
     if (this.#startMs !== undefined)
-      options.onCallEnd?.(this.method, status.code, performance.now() - this.#startMs, this.record);
-    this.record = undefined;
+      options.onCallEnd?.(this.method, status.code, record.finish(record.responseBytes) - this.#startMs, record);
+    // The call stays in memory until its client has read the response.
+    record.request = record.response = undefined;
     session.streams.end(this.stream, this.#hasSentHeaders ? trailersOf(status) : trailersOnlyResponse(status));
     session.flushSoon();
   }

@@ -1,12 +1,11 @@
 import type { RequestListener } from "node:http";
 import type { ClientGuard } from "../ports/client-guard.ts";
-import type { CallRecord } from "../rpc/call-record.ts";
+import type { CallObservers } from "../rpc/call-observers.ts";
 import type { BoundMethod } from "../rpc/service.ts";
-import type { Code } from "../rpc/status.ts";
 import type { SocketAccounts } from "./listener/socket-accounts.ts";
 
 /** The limits and callbacks of a gRPC server. */
-export interface GrpcServerOptions {
+export interface GrpcServerOptions extends CallObservers {
   /** The maximum size of a request message. */
   readonly maxReceiveBytes: number;
   readonly maxConcurrentStreams: number;
@@ -24,11 +23,6 @@ export interface GrpcServerOptions {
   readonly accounts?: SocketAccounts | undefined;
   /** Reports bugs, and confines each one to the call in which it occurred. */
   readonly guard: ClientGuard;
-  /**
-   * Called when a call's handler starts. `clientVersion` is the API version in the client's metadata, if there is one.
-   */
-  readonly onCallStart?: (method: BoundMethod, clientVersion: string | undefined) => void;
-  readonly onCallEnd?: (method: BoundMethod, code: Code, durationMs: number, record?: CallRecord) => void;
   /** Called when a request message has arrived. */
   readonly onReceived?: (method: BoundMethod, bytes: number) => void;
   /** Called when a response message is sent. The objects from which it was encoded can soon be garbage collected. */

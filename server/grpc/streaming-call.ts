@@ -35,7 +35,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   #drainWaiters: (() => void)[] = [];
 
   constructor(incomingCall: IncomingCall, method: StreamingMethod) {
-    super(incomingCall);
+    super(incomingCall, method);
     this.memory.chargeStanding(STREAM_BYTES + incomingCall.headers.size);
     this.method = method;
     this.requests = new RequestQueue({
@@ -108,6 +108,8 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
   #onMessage(bytes: Uint8Array): void {
     const request = this.decode(bytes) as object | undefined;
     if (request === undefined) return;
+    this.record.requests++;
+    this.record.requestBytes += bytes.length;
     const isClientStreaming = this.method.kind === "bidi_streaming";
     if (!isClientStreaming && this.#hasStarted) return;
     const sizeBytes = requestBytes(this.method, bytes) + MESSAGE_OVERHEAD_BYTES;
@@ -115,6 +117,7 @@ export class StreamingCall extends GrpcCall implements StreamCall<unknown, unkno
     this.memory.charge(sizeBytes);
     this.requests.push(request);
     if (isClientStreaming) return;
+    this.record.request = request;
     this.requests.end();
     this.#start();
   }

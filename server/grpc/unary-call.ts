@@ -2,7 +2,6 @@ import { ErrorCode } from "../http2/error-code.ts";
 import { UNARY_CALL_BYTES } from "../memory/client-limits.ts";
 import type { IncomingRequest } from "../memory/transport.ts";
 import { requestWork } from "../scheduling/request-work.ts";
-import { CallRecord } from "../rpc/call-record.ts";
 import { requestBytes, type BoundMethod, type PendingDecode } from "../rpc/service.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import { type IncomingCall, GrpcCall } from "./grpc-call.ts";
@@ -36,7 +35,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
   #hasRequest = false;
 
   constructor(incomingCall: IncomingCall, method: UnaryMethod) {
-    super(incomingCall);
+    super(incomingCall, method);
     this.method = method;
     this.memory.charge(UNARY_CALL_BYTES + incomingCall.headers.size);
   }
@@ -137,7 +136,7 @@ export class UnaryCall extends GrpcCall implements RequestHandler, IncomingReque
   }
 
   #startHandler(request: unknown, wireBytes: number): void {
-    this.record = new CallRecord(this.caller.remote);
+    this.record.requests = 1;
     this.record.request = request;
     this.record.requestBytes = wireBytes;
     this.begin(() => this.#runHandler(request));

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { posix } from "node:path";
 
 /** Returns a file's text, or "" if it cannot be read. */
-type ReadText = (path: string) => string;
+export type ReadText = (path: string) => string;
 
 /**
  * Returns the lowest memory limit of this process's cgroup and its ancestors, or Infinity.
@@ -27,7 +27,10 @@ export function cgroupFreeTasks(read: ReadText = readText): number {
 }
 
 /** Returns this process's cgroup for a controller, and its ancestors. */
-function cgroups(controller: "memory" | "pids", read: ReadText): readonly { isV1: boolean; file: ReadText }[] {
+export function cgroups(
+  controller: "cpu" | "memory" | "pids",
+  read: ReadText,
+): readonly { isV1: boolean; file: ReadText }[] {
   const groups = read("/proc/self/cgroup");
   const v1Path = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, "m").exec(groups)?.[1];
   const path = v1Path ?? /^0::(.*)$/m.exec(groups)?.[1];
@@ -45,7 +48,7 @@ function ancestors(path: string): readonly string[] {
   return parent === path ? [path] : [path, ...ancestors(parent)];
 }
 
-function readText(path: string): string {
+export function readText(path: string): string {
   try {
     return readFileSync(path, "latin1");
   } catch {

@@ -1,3 +1,4 @@
+import type { ActivityRecorder } from "../activity/activity-recorder.ts";
 import { SocketAccounts } from "../grpc/listener/socket-accounts.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { clientLimits } from "../memory/client-limits.ts";
@@ -15,6 +16,7 @@ export class MemberClients {
   readonly #logger: Logger;
   readonly #nextWarningMs = new Map<string, number>();
   #node: Node | undefined;
+  #recorder: ActivityRecorder | undefined;
   #refusals = 0;
   #evictions = 0;
 
@@ -31,6 +33,7 @@ export class MemberClients {
         };
         logger.warn("client memory limit exceeded; closed a connection", fields);
       },
+      onBacklog: (account) => this.#recorder?.onBacklog(account),
       onRefusal: (host) => {
         this.#refusals++;
         const fields = { "remote-host": host, "limit-bytes": Math.floor(memory.limits.connectionBytes) };
@@ -45,8 +48,9 @@ export class MemberClients {
     this.accounts = new SocketAccounts(memory);
   }
 
-  /** From now on, the clients get only what this node's data leaves. */
-  shareWith(node: Node): void {
+  /** From now on, the clients get only what this node's data leaves, and the recorder learns of those that do not read. */
+  shareWith(node: Node, recorder: ActivityRecorder): void {
+    this.#recorder = recorder;
     this.#node = node;
   }
 

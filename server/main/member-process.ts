@@ -15,6 +15,7 @@ import { ClientPort, maxMessageBytes } from "./listeners/client-port.ts";
 import { PeerServer } from "./listeners/peer-server.ts";
 import type { PeerTlsSettings } from "./listeners/peer-tls.ts";
 import { setUpTls } from "./listeners/tls.ts";
+import { recordActivity } from "./member-activity.ts";
 import { nodeIdentity } from "./node-identity.ts";
 import { callObservers, nodeMethods, type MethodDependencies } from "./node-services.ts";
 import { MemberPolicy } from "./policy/member-policy.ts";
@@ -78,12 +79,13 @@ export async function prepareNode({ config, metrics, policy, onFatal }: MemberPr
 /** Starts serving the node's methods over gRPC and JSON. While `isHeld`, only the operator may call them. */
 export function serveClients(member: MemberProcess, node: Node, http: ClientHttp, isHeld?: () => boolean): void {
   const { config, metrics, clientPort, guard } = member;
-  const methods = nodeMethods(node, config, member, isHeld);
-  const observers = callObservers(methods, metrics, member);
   const { clients } = clientPort;
   const { accounts } = clients;
-  clients.shareWith(node);
+  const recorder = recordActivity(node, metrics);
+  const methods = nodeMethods(node, config, member, { recorder, connections: accounts.memory.connections }, isHeld);
+  const observers = { ...callObservers(methods, recorder, member), waitSources: node.stats.waits };
+  clients.shareWith(node, recorder);
   const maxReceiveBytes = maxMessageBytes(config);
   http.serveGateway(node, methods, { maxReceiveBytes, accounts, guard, clock: nodeClock, ...observers });
-  clientPort.start({ methods, http, ...observers });
+  clientPort.start({ methods, http, observers });
 }

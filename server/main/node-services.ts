@@ -1,4 +1,6 @@
 import { hexId } from "../base/ids.ts";
+import type { ActivityRecorder } from "../activity/activity-recorder.ts";
+import type { ActivitySource } from "../api/admin/activity-service.ts";
 import { checkHealth, runCheck } from "../api/admin/health-checks.ts";
 import { clientServices, type ServiceAuth } from "../api/services.ts";
 import { maskSecrets } from "../config/sources/mask-secrets.ts";
@@ -28,6 +30,7 @@ export function nodeMethods(
   node: Node,
   config: Config,
   { auth, tracer, policy }: MethodDependencies,
+  activity: ActivitySource,
   isHeld?: () => boolean,
 ): readonly BoundMethod[] {
   const limits = {
@@ -36,27 +39,32 @@ export function nodeMethods(
     watchProgressIntervalMs: config.watchProgressNotifyIntervalMs,
     stopsOnDefragment: config.featureGates.StopGRPCServiceOnDefrag,
   };
-  return clientServices(node, limits, auth, { policy: policy?.active, auditLog: policy?.audit.log, tracer, isHeld });
+  const features = { policy: policy?.active, auditLog: policy?.audit.log, activity, tracer, isHeld };
+  return clientServices(node, limits, auth, features);
 }
 
 /**
- * Creates the observers that gRPC and the JSON gateway notify of every call. They update the metrics, and log slow
- * calls with etcd's message.
+ * Creates the observers that gRPC and the JSON gateway notify of every call. They update the metrics and the
+ * activity, and log slow calls with etcd's message.
  */
 export function callObservers(
   methods: readonly BoundMethod[],
-  metrics: ScrapableMetrics,
-  { config, logger }: { readonly config: Config; readonly logger: Logger },
+  recorder: ActivityRecorder,
+  { config, logger, metrics }: { readonly config: Config; readonly logger: Logger; readonly metrics: ScrapableMetrics },
 ) {
   const calls = callMetrics(metrics, methods, { isExtensive: config.metrics === "extensive" });
   return {
     onCallStart: (method: BoundMethod, clientVersion: string | undefined): void => {
       calls.onStart(method, clientVersion);
     },
-    onCallEnd: (method: BoundMethod, code: number, durationMs: number, record?: CallRecord): void => {
+    onCallEnd: (method: BoundMethod, code: number, durationMs: number, record: CallRecord): void => {
       calls.onEnd(method, code, durationMs);
-      if (record && durationMs > config.warningUnaryRequestDurationMs)
+      recorder.onCallEnd(record, code);
+      if (method.kind === "unary" && durationMs > config.warningUnaryRequestDurationMs)
         logger.warn("request stats", { ...slowCallFields(method, record, durationMs), code });
+    },
+    onStreamed: (record: CallRecord): void => {
+      recorder.onStreamed(record);
     },
     onReceived: (method: BoundMethod, bytes: number): void => {
       calls.onReceived(method, bytes);

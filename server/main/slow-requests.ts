@@ -1,4 +1,5 @@
 import type { Message } from "@bufbuild/protobuf";
+import { CALL_WAITS } from "../base/call-usage.ts";
 import type { LogFields } from "../ports/logger.ts";
 import type { DeleteRangeResponse, RangeResponse, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
 import { requestText } from "../proto/request-text.ts";
@@ -26,20 +27,26 @@ const COUNT_FUNCTIONS: Readonly<Record<string, CountFunction>> = {
 
 /**
  * Returns the fields of etcd's "request stats" log line. As in etcd, methods that are not in `COUNT_FUNCTIONS` get
- * counts of -1 and no content.
+ * counts of -1 and no content. The field `waits` is Kvorum's own.
  */
 export function slowCallFields(method: BoundMethod, call: CallRecord, durationMs: number): LogFields {
-  const { remote, request, response } = call;
+  const { origin, request, response } = call;
   const counts = request === undefined ? undefined : COUNT_FUNCTIONS[method.path]?.(request, response);
   return {
     "start time": new Date(Date.now() - durationMs).toISOString(),
     "time spent": `${durationMs.toFixed(3)}ms`,
-    remote,
+    remote: origin.remote,
     "response type": method.path,
     "request count": counts?.[0] ?? -1,
     "request size": counts ? call.requestBytes : -1,
     "response count": counts?.[1] ?? -1,
     "response size": counts ? call.responseBytes : -1,
     "request content": counts ? requestText(method.input, request as Message) : "",
+    ...(call.isTimed && { waits: waitFields(call) }),
   };
+}
+
+function waitFields(call: CallRecord): LogFields {
+  const waits = CALL_WAITS.filter((wait) => call[wait] > 0);
+  return Object.fromEntries(waits.map((wait) => [wait, `${(call[wait] / 1000).toFixed(3)}ms`]));
 }

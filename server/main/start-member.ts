@@ -186,6 +186,7 @@ export function resolveDataFolder({ dataDir, walDir }: Config): DataFolder {
 function createStats({ warningApplyDurationMs }: Config, logger: Logger): NodeStats {
   return new NodeStats({
     nowMs: () => nodeClock.monotonicMs(),
+    idleMs: () => performance.nodeTiming.idleTime,
     slowApplyMs: warningApplyDurationMs,
     onSlowApply(request, tookMs, result) {
       logger.warn("apply request took too long", {

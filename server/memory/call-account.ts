@@ -1,3 +1,4 @@
+import type { CallUsage } from "../base/call-usage.ts";
 import { DomainError } from "../base/domain-error.ts";
 import { HEAP_FACTOR, SMALL_BYTES, TINY_BYTES } from "./client-limits.ts";
 import type { ClientMemory } from "./client-memory.ts";
@@ -33,6 +34,8 @@ export class CallAccount {
   readonly copies: number;
   chargedBytes = 0;
   output: OutgoingStream | undefined;
+  /** Receives the call's waits, for memory and for anything else. */
+  usage: CallUsage | undefined;
   /** The request that has, or waits for, a part of the share for requests. */
   input: IncomingRequest | undefined;
   readonly #memory: ClientMemory;

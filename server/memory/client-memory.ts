@@ -12,9 +12,14 @@ export const SHARE_NAMES = ["responses", "events", "requests"] as const;
 
 export const TOO_LARGE_REMEDY = "read the range in pages (limit) or with RangeStream, or give the member more memory";
 
+/** A client that reads may need this long to catch up with a large response. */
+const BACKLOG_POLLS = 1000 / POLL_MS;
+
 /** The callbacks through which `ClientMemory` reports what it does to clients. */
 export interface MemoryEvents {
   readonly onEviction?: (account: ConnectionAccount, reason: EvictionReason) => void;
+  /** Called at each poll for a client that has been behind in reading for `BACKLOG_POLLS`. */
+  readonly onBacklog?: (account: ConnectionAccount) => void;
   readonly onRefusal?: (host: string) => void;
   readonly onTooLarge?: (host: string, neededBytes: number) => void;
 }
@@ -161,7 +166,10 @@ export class ClientMemory {
     this.limits = this.#resize();
     const accounts = [...this.#active];
     this.#active.clear();
-    for (const account of accounts) account.poll();
+    for (const account of accounts) {
+      account.poll();
+      if (account.backlogPolls > BACKLOG_POLLS) this.#listener.onBacklog?.(account);
+    }
     this.connections.poll();
     this.uploads.poll();
     const stalled = accounts.filter(({ unreadPolls }) => unreadPolls >= STALL_POLLS);

@@ -44,6 +44,11 @@ export class ConnectionAccount implements HoldingConnection {
   unreservedBytes = 0;
   /** The number of consecutive polls in which the client had output to read and read none. */
   unreadPolls = 0;
+  /** The number of polls since the client last had nothing to read. It also grows if the client leaves one stream unread. */
+  backlogPolls = 0;
+  /** The open watchers, and the user of a recent call. */
+  watches = 0;
+  user: string | undefined;
   isClosed = false;
   /** Pings the client, unless it has not answered the last ping. Returns whether it had. Only HTTP/2 has pings. */
   ping: (() => boolean) | undefined;
@@ -103,12 +108,14 @@ export class ConnectionAccount implements HoldingConnection {
     this.charge(unparsedChange);
     if (bufferedBytes === this.bufferedBytes) return;
     this.bufferedBytes = bufferedBytes;
+    if (this.unsentBytes === 0) this.backlogPolls = 0;
     this.recount(this.responses);
   }
 
   setRelayed(bytes: number): void {
     this.#requestPoll();
     this.#relayedBytes = bytes;
+    if (this.unsentBytes === 0) this.backlogPolls = 0;
     this.recount(this.responses);
   }
 
@@ -135,7 +142,9 @@ export class ConnectionAccount implements HoldingConnection {
     if (isSending) this.#receivedBytesAtLastProgress = receivedBytes;
     this.unreadPolls = isReading || this.unsentBytes === 0 ? 0 : this.unreadPolls + 1;
     if (isReading || isSending) this.#lastProgressPoll = this.#memory.pollCount;
-    if (this.unsentBytes > 0) this.#requestPoll();
+    if (this.unsentBytes === 0) return;
+    this.backlogPolls++;
+    this.#requestPoll();
   }
 
   /** Releases all memory that is counted for the connection. A closed account ignores further changes. */

@@ -54,6 +54,10 @@ export class Connections {
     this.#memory = memory;
   }
 
+  get accounts(): ReadonlySet<ConnectionAccount> {
+    return this.#accounts;
+  }
+
   get isEmpty(): boolean {
     return this.#accounts.size === 0;
   }

@@ -50,6 +50,7 @@ export class Reservation implements Holder {
     if (this.call.isClosed) return onGranted();
     const { host } = this.call.connection.link;
     this.#claim = { host, connection: this.#laneOf(bytes), reservation: this, bytes, onGranted };
+    this.call.usage?.waitFor("memory");
     this.#share.enqueue(this.#claim);
   }
 
@@ -63,7 +64,9 @@ export class Reservation implements Holder {
 
   /** Drops the waiting claim, if there is one. */
   withdraw(): void {
-    if (this.#claim) this.#share.dequeue(this.#claim);
+    if (!this.#claim) return;
+    this.call.usage?.waitFor(undefined);
+    this.#share.dequeue(this.#claim);
     this.#claim = undefined;
   }
 

@@ -1,3 +1,4 @@
+import type { CallUsage } from "../base/call-usage.ts";
 import { FairQueue, type Origin } from "../base/fair-queue.ts";
 import { fitsThreshold } from "../base/fits-threshold.ts";
 import type { Clock } from "../ports/clock.ts";
@@ -46,6 +47,7 @@ export interface HoldingCall {
   readonly chargedBytes: number;
   readonly input: IncomingRequest | undefined;
   readonly output: OutgoingStream | undefined;
+  readonly usage?: CallUsage | undefined;
 }
 
 /** The side of a `Reservation` that a share uses. */

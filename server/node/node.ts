@@ -205,6 +205,8 @@ export class Node {
    * If the request is canceled before Raft accepts the proposal, it is dropped.
    */
   propose(command: Command, caller?: Caller, context?: RequestContext): Promise<Outcome> {
+    const usage = context?.consumer?.memory?.usage;
+    if (usage) usage.hasProposed = true;
     return this.#requests.proposals.propose(
       (id) => encodeCommand(command, id, caller),
       context,

@@ -275,6 +275,7 @@ export class ApplyQueue {
   }
 
   #watchStore<T>(operation: Promise<T>): Promise<T> {
+    this.#stats.waits.store.watch(operation);
     return this.#options.watchStore?.(operation) ?? operation;
   }
 

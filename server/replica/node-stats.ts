@@ -6,12 +6,16 @@ import { DISK_BOUNDS_S, LogStats } from "../consensus/log-stats.ts";
 import { ApplyStats, type SlowRequestListener } from "./apply-stats.ts";
 import { OperationDurations } from "./operation-durations.ts";
 import { CatchUpStats } from "./catch-up-stats.ts";
+import { ThreadClock } from "../base/thread-clock.ts";
+import { WaitSources } from "../base/wait-sources.ts";
 
 const LATENCY_BOUNDS_SECONDS = doublingBounds(0.001, 14);
 
 export interface NodeStatsOptions {
   /** A monotonic clock in milliseconds. Without one, all durations are zero. */
   readonly nowMs?: (() => number) | undefined;
+  /** Returns the total time for which the thread has slept. */
+  readonly idleMs?: (() => number) | undefined;
   /** An apply or a read that takes longer than this counts as slow (etcd's --warning-apply-duration). */
   readonly slowApplyMs?: number | undefined;
   readonly onSlowApply?: SlowRequestListener | undefined;
@@ -26,7 +30,8 @@ export class NodeStats {
   readonly #nowMs: () => number;
   readonly mvcc = new MvccStats();
   readonly apply: ApplyStats;
-  readonly log = new LogStats();
+  readonly waits: WaitSources;
+  readonly log: LogStats;
   readonly disk = {
     commitSeconds: new Distribution(DISK_BOUNDS_S),
     /** The part of a commit that is spent writing to the store. */
@@ -77,8 +82,10 @@ export class NodeStats {
     checks: new Map<string, HealthCheckStats>(),
   };
 
-  constructor({ nowMs = () => 0, slowApplyMs, onSlowApply }: NodeStatsOptions = {}) {
+  constructor({ nowMs = () => 0, idleMs, slowApplyMs, onSlowApply }: NodeStatsOptions = {}) {
     this.#nowMs = nowMs;
+    this.waits = new WaitSources(new ThreadClock(nowMs, idleMs));
+    this.log = new LogStats(this.waits.wal);
     this.apply = new ApplyStats(slowApplyMs, onSlowApply);
   }
 

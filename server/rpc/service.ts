@@ -10,6 +10,9 @@ import { hasTooManyObjects, scanMessage } from "../proto/message-scan.ts";
 import type { SharedEncoding } from "../proto/shared-encoding.ts";
 import type { CallAudit } from "./call-audit.ts";
 
+/** The methods whose waits are measured. They do no long work of their own, and wait for no other client. */
+const TIMED_METHODS: ReadonlySet<string> = new Set(["Range", "Put", "DeleteRange", "Txn", "LeaseGrant", "LeaseRevoke"]);
+
 /** The connection on which a call arrived. It describes the client in logs, and grants no permissions. */
 export interface CallOrigin {
   /** The client's address and port. */
@@ -105,6 +108,8 @@ interface MethodCodec {
   readonly input: DescMessage;
   readonly output: DescMessage;
   readonly name: string;
+  /** Whether the method is in `TIMED_METHODS`. */
+  readonly isTimed: boolean;
   /** Decodes a request. Throws request-too-large if it holds so many objects that decoding would take too long. */
   readonly decode: (bytes: Uint8Array) => unknown;
   /** Decodes a request in time slices. Defined for methods whose requests may have thousands of sub-messages. */
@@ -165,6 +170,7 @@ function bindMethod(
     input,
     output,
     name: method.name,
+    isTimed: TIMED_METHODS.has(method.name),
     decode: (bytes) => {
       if (hasTooManyObjects(input, bytes)) throw new DomainError("request-too-large");
       return decode(bytes);

@@ -29,6 +29,7 @@ export function networkMetrics(
   metrics: Metrics | undefined,
   selfId: NodeId,
   isRemoved: (id: NodeId) => boolean,
+  onRoundTrip?: NetworkMetrics["roundTrip"],
 ): NetworkMetrics {
   const series = new PeerSeries(metrics, isRemoved);
   const link: LabelsOf = (peer) => ({ Local: hexId(selfId), Remote: hexId(peer) });
@@ -43,6 +44,12 @@ export function networkMetrics(
     from,
   );
   const [sends, receives] = [snapshotMetrics(series, "send", to), snapshotMetrics(series, "receive", from)];
+  const observeRoundTrip = series.histogram(
+    "peer_round_trip_time_seconds",
+    "Round-Trip-Time histogram between peers",
+    to,
+    ROUND_TRIP_BOUNDS_S,
+  );
   return {
     sentBytes: (peer, bytes) => (sent(peer).value += bytes),
     receivedBytes: (peer, bytes) => (received(peer).value += bytes),
@@ -53,12 +60,10 @@ export function networkMetrics(
       active(peer).value = 0;
       disconnects(peer).value++;
     },
-    roundTrip: series.histogram(
-      "peer_round_trip_time_seconds",
-      "Round-Trip-Time histogram between peers",
-      to,
-      ROUND_TRIP_BOUNDS_S,
-    ),
+    roundTrip(peer, seconds) {
+      observeRoundTrip(peer, seconds);
+      onRoundTrip?.(peer, seconds);
+    },
     sendingSnapshot: sends.begin,
     receivingSnapshot: receives.begin,
     snapshotSent: sends.record,

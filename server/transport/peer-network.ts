@@ -53,6 +53,7 @@ export interface PeerNetworkOptions
   /** Set if the member runs in a pod. It then learns its peers' addresses, and passes them on. */
   readonly podAddresses?: PodAddresses | undefined;
   readonly metrics?: Metrics | undefined;
+  readonly onRoundTrip?: NetworkMetrics["roundTrip"] | undefined;
 }
 
 /**
@@ -95,7 +96,7 @@ export class PeerNetwork implements Network {
     const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + options.electionTimeoutMs;
     const { podAddresses } = options;
     this.#client = new PeerClient({ tls, security, localAddress, podAddresses, clock, dialTimeoutMs });
-    this.metrics = networkMetrics(options.metrics, selfId, (id) => handlers.isRemoved(id));
+    this.metrics = networkMetrics(options.metrics, selfId, (id) => handlers.isRemoved(id), options.onRoundTrip);
     this.#events = {
       onRemoved: (id) => {
         if (!this.#isClosed) handlers.onRemoved(id);

@@ -119,7 +119,9 @@ async function waitForAdmission(admission: Admission, demands: readonly Demand[]
   memory?.charge(demandBytes);
   const admitted = admission.wait(memory?.chargedBytes ?? demandBytes);
   call.onCancelled(() => admission.abort("canceled"));
+  memory?.usage?.waitFor("rateLimit");
   await admitted;
+  memory?.usage?.waitFor(undefined);
 }
 
 /** Checks for a read of a health key that does not exist. A delayed probe would make Kubernetes restart its API server. */

@@ -136,6 +136,7 @@ export class WatchStream {
     watcher.resumeRevision = Number(request.startRevision) || currentRevision;
     this.#watchers.set(id, watcher);
     this.#memory?.chargeStanding(watcher.bytes);
+    this.#countWatchers(1);
     this.#unsynced.add(watcher);
     this.#queue.push({ watchId: id, created: true });
     const target = {
@@ -200,6 +201,7 @@ export class WatchStream {
     this.#stats.streams--;
     this.#progressTimer.cancel();
     this.#queue.close();
+    this.#countWatchers(-this.#watchers.size);
     void this.#removeAll(this.#watchers.values());
     this.#watchers = new IdMap();
   }
@@ -334,9 +336,16 @@ export class WatchStream {
   }
 
   #unregister(watcher: Watcher): void {
-    if (this.#watchers.delete(watcher.queueState.id)) this.#memory?.chargeStanding(-watcher.bytes);
+    if (this.#watchers.delete(watcher.queueState.id)) {
+      this.#memory?.chargeStanding(-watcher.bytes);
+      this.#countWatchers(-1);
+    }
     this.#unsynced.delete(watcher);
     watcher.releaseLimits();
+  }
+
+  #countWatchers(change: number): void {
+    if (this.#memory) this.#memory.connection.watches += change;
   }
 
   /**

@@ -1,14 +1,15 @@
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { requireSingleArgument, requireUtf8, subcommand } from "../command-line.ts";
 import { argumentBytes } from "../io/raw-arguments.ts";
+import { DEFAULT_ROWS } from "../top/activity-summary.ts";
 import { clientOptions, type CommandOptions } from "./client-options.ts";
 import { addConnectionFlags, connectionFlags, parseBooleanFlag } from "./connection-flags.ts";
 import type * as KeyRequests from "./key-requests.ts";
 import { checkUnsupportedVariables } from "./unsupported-variables.ts";
 
 /** The names of the `kvorum` subcommands that act as an etcd client. */
-export const CLIENT_COMMANDS: readonly string[] = ["put", "get", "del", "watch", "status"];
+export const CLIENT_COMMANDS: readonly string[] = ["put", "get", "del", "watch", "status", "top"];
 
 /** Loads the module on first use, so that `kvorum member` does not load grpc-js. */
 const loadKeyRequests = (): Promise<typeof KeyRequests> => import("./key-requests.ts");
@@ -20,7 +21,7 @@ const RANGE_COMMANDS = [
 ] as const;
 
 /**
- * Adds `put`, `get`, `del`, `watch` and `status`. These commands form a small client whose output follows etcdctl's.
+ * Adds `put`, `get`, `del`, `watch`, `status` and `top`. These commands form a small client whose output follows etcdctl's.
  */
 export function addClientCommands(program: Command): void {
   addConnectionFlags(program);
@@ -59,6 +60,24 @@ export function addClientCommands(program: Command): void {
     .action(async () => {
       await (await import("./endpoint-status.ts")).printStatus(await resolveOptions("status"));
     });
+  clientCommand(program, "top")
+    .description("show why calls were slow in the last minute, and which clients and keys caused the load")
+    .option("--cluster [=true]", "ask all members, and not only the endpoints")
+    .option("--limit <n>", "how many rows each table has", String(DEFAULT_ROWS))
+    .addOption(new Option("-o, --output <format>", "print the result as data").choices(["json"]))
+    .allowExcessArguments(false)
+    .action(async ({ cluster = "false", limit, output }: TopFlags) => {
+      if (!/^[1-9]\d*$/.test(limit))
+        throw new CommandError(`--limit takes a positive number, not "${limit}"`, ExitCode.badArguments);
+      const query = { isCluster: parseBooleanFlag("cluster", cluster), rows: Number(limit), isJson: output === "json" };
+      await (await import("./endpoint-top.ts")).printTop(await resolveOptions("top"), query);
+    });
+}
+
+interface TopFlags {
+  readonly cluster?: string;
+  readonly limit: string;
+  readonly output?: "json";
 }
 
 function requireBytes(arg: string): Uint8Array {

@@ -31,7 +31,7 @@ const FLAGS = [
   ["--password <password>", "the password of --user"],
 ] as const;
 
-const BOOLEAN_FLAG_PATTERN = /^--(insecure-skip-tls-verify|insecure-transport|prefix)$/;
+const BOOLEAN_FLAG_PATTERN = /^--(insecure-skip-tls-verify|insecure-transport|prefix|cluster)$/;
 
 /** Adds the flags to the root command, so that they can appear before or after a subcommand, as in etcdctl. */
 export function addConnectionFlags(program: Command): void {
@@ -39,7 +39,7 @@ export function addConnectionFlags(program: Command): void {
     const option = new Option(flags, `${description} (env: ${etcdctlVariableName(flags)})`);
     if (option.name() === "endpoints")
       option.argParser((list: string, earlier: string | undefined) => [earlier, list].filter(Boolean).join(","));
-    program.addOption(option.helpGroup("Options of put, get, del, watch and status:"));
+    program.addOption(option.helpGroup("Options of put, get, del, watch, status and top:"));
   }
 }
 

@@ -2,6 +2,7 @@ import type { StatusResponse } from "../../proto/gen/rpc_pb.js";
 import { CommandError } from "../command-error.ts";
 import type { CommandOptions } from "./client-options.ts";
 import { withClient } from "./with-client.ts";
+import { formatTable } from "../io/terminal-text.ts";
 
 const HEADINGS = ["ENDPOINT", "ID", "ROLE", "VERSION", "DB SIZE", "REVISION", "TERM", "ERRORS"];
 
@@ -39,10 +40,4 @@ function statusRow(
     String(raftTerm),
     errors.join("; "),
   ];
-}
-
-function formatTable(rows: readonly (readonly string[])[]): string {
-  const widths = HEADINGS.map((_, column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  const lines = rows.map((row) => row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  "));
-  return lines.map((line) => `${line.trimEnd()}\n`).join("");
 }

@@ -19,6 +19,7 @@ import { SharedListener, type Protocols } from "../../grpc/listener/shared-liste
 import type { ProcessGuard } from "../../host/process-guard.ts";
 import type { ServerTls } from "../../host/tls/tls-files.ts";
 import type { Logger } from "../../ports/logger.ts";
+import type { CallObservers } from "../../rpc/call-observers.ts";
 import type { BoundMethod } from "../../rpc/service.ts";
 import { isSecure } from "../../rpc/tls-peer.ts";
 import { bindUrl, groupByAddress } from "./bind-url.ts";
@@ -53,10 +54,7 @@ export interface HttpServices {
 export interface ClientServices {
   readonly http: HttpServices;
   readonly methods: readonly BoundMethod[];
-  readonly onCallStart?: GrpcServerOptions["onCallStart"];
-  readonly onCallEnd?: GrpcServerOptions["onCallEnd"];
-  readonly onReceived?: GrpcServerOptions["onReceived"];
-  readonly onSent?: GrpcServerOptions["onSent"];
+  readonly observers?: CallObservers & Pick<GrpcServerOptions, "onReceived" | "onSent">;
 }
 
 /** The set of HTTP routes that a URL serves. */
@@ -168,7 +166,6 @@ export class ClientPort {
   start(services: ClientServices): void {
     if (!this.#http) this.#createHttpServers(services.http);
     const plainHttpHandler = this.#config.listenClientHttpUrls.length > 0 ? undefined : this.#http?.handler;
-    const { onReceived, onSent } = services;
     this.#grpc = new GrpcServer(services.methods, {
       maxReceiveBytes: maxMessageBytes(this.#config),
       maxConcurrentStreams: this.#config.maxConcurrentStreams,
@@ -181,11 +178,8 @@ export class ClientPort {
       ...(plainHttpHandler && { onPlainRequest: plainHttpHandler }),
       guard: this.#guard,
       accounts: this.clients.accounts,
-      ...(onReceived && { onReceived }),
-      ...(onSent && { onSent }),
       onGarbage: collectYoungAfter,
-      ...(services.onCallStart && { onCallStart: services.onCallStart }),
-      ...(services.onCallEnd && { onCallEnd: services.onCallEnd }),
+      ...services.observers,
     });
     this.#earlyConnections.start();
     for (const url of this.#urls) {

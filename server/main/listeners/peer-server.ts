@@ -131,6 +131,7 @@ export class PeerServer {
           tls,
           security: this.#options.tls.security,
           metrics,
+          onRoundTrip: (peer, seconds) => components.stats.onRoundTrip?.(peer, seconds),
         });
         const onMemberConnection = (connection: Socket): void => {
           this.#port.trust(connection);

@@ -140,14 +140,17 @@ export class StoreReader {
   ): Promise<T> {
     let step = first;
     let canSkipYield = false;
+    const usage = context?.consumer?.memory?.usage;
     while (!step.done) {
       const fetchRequest = step.value;
       if (tryReserveSmall(fetchRequest, reserve && context)) {
         step = work.next();
         continue;
       }
+      usage?.waitFor(typeof fetchRequest === "object" ? "store" : undefined);
       const records =
         typeof fetchRequest === "object" ? await this.fetch(fetchRequest, store).catch(failAsDamaged) : undefined;
+      if (records) usage?.waitFor(undefined);
       // A read reserves memory twice in a row: for its records, and then for its response. Both reservations happen in
       // one event-loop iteration. Otherwise the read would hold all its records while it waits in the work queue.
       const isSameIteration: boolean = canSkipYield && typeof fetchRequest === "number";

@@ -15,7 +15,7 @@ import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
 import { processMemory } from "../../support/processes/process-stats.ts";
-import { Connection } from "./connection.ts";
+import { Connection } from "../../support/clients/raw-connection.ts";
 import { Data, keyOf, LOADS } from "./loads.ts";
 import { describeMix, drawMix, KNOWN_MIXES } from "./mixes.ts";
 

@@ -8,6 +8,7 @@ import type { Node } from "../../../server/node/node.ts";
 import type { BoundMethod, CallContext } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
+import { testRecorder } from "../activity/test-recorder.ts";
 
 /**
  * Aborts a call as soon as the call waits for a consistency level, and records that level. A consistency level is what
@@ -32,7 +33,7 @@ function rejectingNode(): Node {
   return {
     machine,
     clock: new ManualClock(),
-    stats: { requests: { observe: () => undefined } },
+    stats: { requests: { observe: () => undefined }, apply: { reportIfSlow: () => undefined } },
     selfId: 1n,
     clusterId: 2n,
     isLearner: false,
@@ -78,6 +79,7 @@ const methods = clientServices(
   rejectingNode(),
   { maxTxnOps: 128, watchFragmentBytes: 1, watchProgressIntervalMs: 1, stopsOnDefragment: false },
   { hasher: { hash: () => Promise.resolve("") } as never, tokens: { kind: "simple" }, trustsCertificates: false },
+  { activity: { recorder: testRecorder().recorder, connections: { accounts: new Set() } } },
 );
 
 const call: CallContext = {

@@ -1,6 +1,7 @@
 import { create, type DescMethod, type Message, type MessageInitShape } from "@bufbuild/protobuf";
 import { Permission_Type as Type } from "../../../../server/proto/gen/auth_pb.js";
 import { Health } from "../../../../server/proto/gen/health_pb.js";
+import { Activity } from "../../../../server/proto/gen/kvorum_activity_pb.js";
 import { Membership } from "../../../../server/proto/gen/kvorum_membership_pb.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -161,6 +162,7 @@ export const METHOD_REQUESTS: readonly MethodRequest[] = [
   defineRequest(Election.method.resign, async (server) => ({ leader: await server.winElection() })),
   defineRequest(Health.method.check, {}),
   defineRequest(Health.method.watch, {}),
+  defineRequest(Activity.method.report, {}),
   defineRequest(Membership.method.replace, { memberId: 1n, peerUrls: ["https://127.0.0.1:1"] }),
   defineRequest(Membership.method.addStandby, { peerUrls: ["no URL"] }),
   defineRequest(Membership.method.switchover, {}),

@@ -1,0 +1,108 @@
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import { HeavyHitters } from "../../../server/activity/heavy-hitters.ts";
+import { collectGarbage } from "../../support/harness/collect-garbage.ts";
+import { testRecorder } from "./test-recorder.ts";
+
+const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
+const range = (key: string, rangeEnd = "") => ({ key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) });
+
+test("a sketch keeps every subject above its share, and never overstates one", () => {
+  const additions = fc.array(fc.tuple(fc.nat(30), fc.integer({ min: 1, max: 50 })), { maxLength: 300, size: "max" });
+  fc.assert(
+    fc.property(additions, (all) => {
+      const [sketch, exact] = [new HeavyHitters(8), new Map<string, number>()];
+      for (const [id, weight] of all) {
+        const key = String(id > 20 ? 0 : id);
+        sketch.add({ key }, weight);
+        exact.set(key, (exact.get(key) ?? 0) + weight);
+      }
+      const kept = new Map(Array.from(sketch.loads, ({ subject, weight }) => [subject.key, weight]));
+      const share = all.reduce((sum, [, weight]) => sum + weight, 0) / 8;
+      expect(kept.size).toBeLessThanOrEqual(8);
+      expect([...exact].filter(([key, weight]) => weight > share && !kept.has(key))).toEqual([]);
+      expect([...kept].filter(([key, weight]) => weight > exact.get(key))).toEqual([]);
+    }),
+  );
+});
+
+test.each([1, 2, 3])("a sample of a saturating load gives the rates within a tenth (seed %i)", (seed) => {
+  const { recorder, random, put, report } = testRecorder(seed);
+  for (let call = 1; call <= 400_000; call++) {
+    const draw = random.below(10);
+    if (draw < 3) put("/registry/leases/hot", { user: "locker" });
+    else if (draw < 8) put(`/registry/events/default/${call}`, { user: "noisy" });
+    else put(`/other-${call}/`, { address: `10.1.${call % 250}.${random.below(250)}` });
+    if (call % 20_000 === 0) recorder.tick();
+  }
+  const { calls, clients, prefixes, keys } = report();
+  const within = (share) => expect.toSatisfy((count) => Math.abs(count / 400_000 / share - 1) < 0.1);
+  expect(calls).toBe(400_000);
+  expect(clients.slice(0, 2).map((client) => [client.caller.user, client.calls])).toEqual([
+    ["noisy", within(0.5)],
+    ["locker", within(0.3)],
+  ]);
+  expect([text(prefixes[0].key), prefixes[0].count]).toEqual(["/registry/events/", within(0.5)]);
+  expect(keys.map(({ key, count }) => [text(key), count])).toEqual([["/registry/leases/hot", within(0.3)]]);
+});
+
+test("a report covers the last minute, and forgets what came before", () => {
+  const { recorder, put, sleep, report } = testRecorder();
+  const pass = (seconds: number) => {
+    for (let second = 0; second < seconds; second++) {
+      sleep(1000);
+      recorder.tick();
+    }
+  };
+  put("/old/key", { workMs: 70 }, Buffer.alloc(9));
+  pass(55);
+  expect(report()).toMatchObject({ calls: 1, slowest: [{ waits: { eventLoop: 0.07 } }], largest: [{ bytes: 9 }] });
+  pass(10);
+  expect(report()).toMatchObject({ seconds: 55, calls: 0, clients: [], prefixes: [], slowest: [], largest: [] });
+});
+
+test.each([
+  ["/registry/events/default/x", "/registry/events/"],
+  ["/registry/example.com/widgets/default/x", "/registry/example.com/widgets/"],
+  ["/registry/x.y", "/registry/"],
+  ["service/web/leader", "service/web/"],
+  ["plain", ""],
+])("%s belongs to the group %j", (key, prefix) => {
+  const { put, report } = testRecorder();
+  put(key);
+  expect(text(report().prefixes[0].key)).toBe(prefix);
+});
+
+test("a transaction counts the operations of the branch that it took", () => {
+  const { call, report } = testRecorder();
+  const put = { request: { case: "requestPut", value: { key: Buffer.from("/a/1"), value: Buffer.alloc(7) } } };
+  const request = { success: [put, put], failure: [{ request: { case: "requestRange", value: range("/b/", "/b0") } }] };
+  call("Txn", request, { response: { succeeded: true } });
+  call("Txn", request, { response: { succeeded: false } });
+  call("Txn", { success: [], failure: [] }, { response: { succeeded: true } });
+  expect(report().prefixes.map(({ operation, key, count, bytes }) => [operation, text(key), count, bytes])).toEqual([
+    ["write", "/a/", 2, 14],
+    ["list", "/b/", 1, 30],
+  ]);
+});
+
+test("the recorder stays under 4 MiB with ever new clients and keys of 10 KB", async () => {
+  const heapBytes = async () => {
+    await collectGarbage();
+    return process.memoryUsage().heapUsed;
+  };
+  const before = await heapBytes();
+  const { recorder, put, sleep, report } = testRecorder();
+  const name = (id) => Buffer.alloc(10_000, `ä${id}`).toString();
+  for (let call = 0; call < 7000; call++) {
+    put(
+      `/${name(call).slice(0, 90)}/${name(call)}`,
+      { user: `€${name(call)}`, workMs: 1 + call / 1e4 },
+      Buffer.alloc(call),
+    );
+    sleep(10);
+    if (call % 100 === 0) recorder.tick();
+  }
+  expect((await heapBytes()) - before).toBeLessThan(4 * 2 ** 20);
+  expect(report().clients).toHaveLength(64);
+});
