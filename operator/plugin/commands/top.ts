@@ -1,4 +1,6 @@
 import { Option, type Command } from "commander";
+import { DEFAULT_ROWS, type ActivitySummary } from "../../../server/cli/top/activity-summary.ts";
+import { activityText } from "../../../server/cli/top/activity-text.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { hasPolicy } from "../../types/cluster/policy-file.ts";
 import { findCondition } from "../../types/condition.ts";
@@ -12,10 +14,12 @@ import type { OpenSession, Session } from "../session.ts";
 import { limitTable } from "../top/limit-table.ts";
 import { limitsOfPrefix, limitUsage, type LimitUsage, type TimedScrapes } from "../top/limit-usage.ts";
 import { measureUsage } from "../top/measure-usage.ts";
+import { readActivity } from "../top/read-activity.ts";
 import type { PrefixUsage } from "../top/prefix-counter.ts";
 import { formatBytes } from "../../types/format-bytes.ts";
 
 const PROGRESS_INTERVAL_MS = 2000;
+const USAGE_ROWS = 20;
 
 interface Flags extends AccessFlags {
   readonly prefix: string;
@@ -23,6 +27,7 @@ interface Flags extends AccessFlags {
   readonly duration: number;
   readonly sortBy: "bytes" | "keys" | "writes";
   readonly limit: number;
+  readonly scan: boolean;
   readonly output?: OutputFormat;
 }
 
@@ -30,7 +35,7 @@ interface Flags extends AccessFlags {
 export function addTop(program: Command, open: OpenSession): void {
   const command = program
     .command("top")
-    .description("show the keys, bytes and writes of each prefix, and each limit beside its usage")
+    .description("show why calls are slow, who causes the load, and the usage of each prefix and limit")
     .argument("<cluster>")
     .option("--prefix <text>", "count only the keys with this prefix", "")
     .option("--depth <n>", "how many path segments after --prefix make a group", parsePositive, 2)
@@ -38,37 +43,60 @@ export function addTop(program: Command, open: OpenSession): void {
       new Option("--duration <duration>", "how long to count writes").argParser(parseDuration).default(5000, "5s"),
     )
     .addOption(new Option("--sort-by <column>", "the order").choices(["bytes", "keys", "writes"]).default("bytes"))
-    .option("--limit <n>", "how many prefixes and limits to show", parsePositive, 20)
+    .option(
+      "--limit <n>",
+      `how many rows each table has (default: ${String(DEFAULT_ROWS)}, and ${String(USAGE_ROWS)} prefixes and limits)`,
+      parsePositive,
+    )
+    .option("--no-scan", "do not read the keys, and leave out the tables of prefixes and limits")
     .addOption(outputOption());
-  addAccessFlags(command).action(async (name: string, flags: Flags) => {
+  addAccessFlags(command).action(async (name: string, flags: Omit<Flags, "limit"> & { readonly limit?: number }) => {
     const session = await open();
     const cluster = await session.cluster(name);
-    const earlier = flags.duration > 0 ? await scrapeLimits(session, cluster, flags) : undefined;
-    const usage = await measure(session, cluster, flags).catch(async (error: unknown) => {
-      // The limits need only the metrics. The failed scan leaves too little time to measure a rate.
-      const limits = flags.output ? undefined : await readLimits(session, cluster, flags, undefined);
-      if (limits?.length) session.streams.stdout.write(limitTable(limits, flags.limit));
-      throw error;
-    });
-    const limits = await readLimits(session, cluster, flags, earlier);
-    const topPrefixes = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
-    const sum = (column: Flags["sortBy"]): number => usage.reduce((total, row) => total + row[column], 0);
-    const total = { keys: sum("keys"), bytes: sum("bytes"), writes: sum("writes") };
-    const seconds = flags.duration / 1000;
-    const cells = ({ prefix, keys, bytes, writes }: PrefixUsage): readonly string[] => {
-      return [prefix, String(keys), formatBytes(bytes), seconds > 0 ? (writes / seconds).toFixed(1) : "-"];
-    };
-    const label = topPrefixes.length < usage.length ? `Total of ${String(usage.length)} prefixes` : "Total";
-    session.streams.stdout.write(
-      flags.output
-        ? serialize({ seconds, prefixes: topPrefixes, total, limits: limits?.slice(0, flags.limit) }, flags.output)
-        : formatTable([
-            ["PREFIX", "KEYS", "BYTES", "WRITES/S"],
-            ...[...topPrefixes, { prefix: label, ...total }].map(cells),
-          ]),
-    );
-    if (!flags.output && limits?.length) session.streams.stdout.write(`\n${limitTable(limits, flags.limit)}`);
+    const { stdout } = session.streams;
+    // The report comes first, because the scan is a load of its own.
+    const activity = await readActivity(session, cluster, flags, flags.limit ?? DEFAULT_ROWS);
+    if (activity && !flags.output) stdout.write(`${activityText(activity)}${flags.scan ? "\n" : ""}`);
+    if (flags.scan) return printUsage(session, cluster, { ...flags, limit: flags.limit ?? USAGE_ROWS }, activity);
+    if (!activity) throw new PluginError(`no member of ${name} has reported its activity`);
+    if (flags.output) stdout.write(serialize({ activity }, flags.output));
   });
+}
+
+async function printUsage(
+  session: Session,
+  cluster: EtcdCluster,
+  flags: Flags,
+  activity: ActivitySummary | undefined,
+): Promise<void> {
+  const earlier = flags.duration > 0 ? await scrapeLimits(session, cluster, flags) : undefined;
+  const usage = await measure(session, cluster, flags).catch(async (error: unknown) => {
+    // The limits need only the metrics. The failed scan leaves too little time to measure a rate.
+    const limits = flags.output ? undefined : await readLimits(session, cluster, flags, undefined);
+    if (limits?.length) session.streams.stdout.write(limitTable(limits, flags.limit));
+    throw error;
+  });
+  const limits = await readLimits(session, cluster, flags, earlier);
+  const topPrefixes = usage.toSorted((a, b) => b[flags.sortBy] - a[flags.sortBy]).slice(0, flags.limit);
+  const sum = (column: Flags["sortBy"]): number => usage.reduce((total, row) => total + row[column], 0);
+  const total = { keys: sum("keys"), bytes: sum("bytes"), writes: sum("writes") };
+  const seconds = flags.duration / 1000;
+  const cells = ({ prefix, keys, bytes, writes }: PrefixUsage): readonly string[] => {
+    return [prefix, String(keys), formatBytes(bytes), seconds > 0 ? (writes / seconds).toFixed(1) : "-"];
+  };
+  const label = topPrefixes.length < usage.length ? `Total of ${String(usage.length)} prefixes` : "Total";
+  session.streams.stdout.write(
+    flags.output
+      ? serialize(
+          { activity, seconds, prefixes: topPrefixes, total, limits: limits?.slice(0, flags.limit) },
+          flags.output,
+        )
+      : formatTable([
+          ["PREFIX", "KEYS", "BYTES", "WRITES/S"],
+          ...[...topPrefixes, { prefix: label, ...total }].map(cells),
+        ]),
+  );
+  if (!flags.output && limits?.length) session.streams.stdout.write(`\n${limitTable(limits, flags.limit)}`);
 }
 
 async function readLimits(

@@ -94,7 +94,8 @@ function selectPods(
   return (ready.length > 0 ? ready : pods).toSorted((a, b) => rank(a) - rank(b));
 }
 
-async function readCertificate(
+/** Reads the certificate that the flags choose. A cluster without TLS needs none. */
+export async function readCertificate(
   session: Session,
   { metadata, status }: EtcdCluster,
   { asRoot, secret, flagPrefix = "--" }: AccessFlags,

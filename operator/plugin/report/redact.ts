@@ -1,6 +1,7 @@
 import type { KubeObject } from "../../kube/kube-object.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import { withoutAuditLines } from "../../types/without-audit-lines.ts";
+import { CALL_WAITS } from "../../../server/base/call-usage.ts";
 
 const REDACTED = "(redacted)";
 
@@ -16,6 +17,8 @@ const SAFE_FIELDS: ReadonlySet<string> = new Set([
   "remedy",
   "code",
   "response type",
+  "waits",
+  ...CALL_WAITS,
   "controller",
   "cluster",
   "backup",

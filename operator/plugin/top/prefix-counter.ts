@@ -1,8 +1,8 @@
+import { prefixLength } from "../../../server/base/key-prefix.ts";
 import { printable } from "../output.ts";
 
 /** Prefixes beyond this limit are counted together, so that memory stays bounded for any set of keys. */
 const MAX_PREFIXES = 10_000;
-const SLASH = 0x2f;
 
 /** The usage of one prefix. */
 export interface PrefixUsage {
@@ -40,21 +40,11 @@ export class PrefixCounter {
   }
 
   #getOrCreateRow(key: Uint8Array): PrefixUsage {
-    const keyPrefix = printable(key.subarray(0, this.#prefixEnd(key))) || "(no prefix)";
+    const keyPrefix =
+      printable(key.subarray(0, prefixLength(key, this.#basePrefixBytes, this.#depth))) || "(no prefix)";
     const prefix = this.#rows.has(keyPrefix) || this.#rows.size < MAX_PREFIXES ? keyPrefix : "(other)";
     const row = this.#rows.get(prefix) ?? { prefix, keys: 0, bytes: 0, writes: 0 };
     this.#rows.set(prefix, row);
     return row;
-  }
-
-  /** Returns the length of a key's prefix. A prefix ends with a slash, so it never includes the key's last segment. */
-  #prefixEnd(key: Uint8Array): number {
-    let end = this.#basePrefixBytes + Number(key[this.#basePrefixBytes] === SLASH);
-    for (let segment = 0; segment < this.#depth; segment++) {
-      const slash = key.indexOf(SLASH, end);
-      if (slash < 0) break;
-      end = slash + 1;
-    }
-    return end;
   }
 }

@@ -46,7 +46,7 @@ export async function provokeQuorumErrors(reader: Reader): Promise<void> {
   await second.stop();
   await reader.lookUp("etcdserver: request timed out", survivor, {
     seen: await survivor.client.put("key", "value", 30_000).then(() => "", details),
-    cause: /has_leader 0/,
+    cause: /does not respond[^]*has no leader/,
   });
   await reader.lookUp("etcdserver: no leader", survivor, {
     seen: await shell(survivor, "etcdctl endpoint status"),
@@ -63,7 +63,7 @@ export async function provokeQuorumErrors(reader: Reader): Promise<void> {
   );
   await reader.lookUp("etcdserver: too many requests", survivor, {
     seen: [...new Set(await Promise.all(writes))].join("\n"),
-    cause: /has_leader 0/,
+    cause: /does not respond[^]*has no leader/,
   });
 }
 

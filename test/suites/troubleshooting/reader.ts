@@ -7,6 +7,7 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { Cluster, ClusterMember, ClusterOptions } from "../../support/members/cluster.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 type Variables = Readonly<Record<string, string>>;
 
@@ -51,7 +52,7 @@ export class Reader {
 
 /** Runs commands with etcdctl connected to a member. Returns all that they print, whether or not they fail. */
 export function shell(member: ClusterMember, commands: string, variables: Variables = {}): Promise<string> {
-  const PATH = `${releasedEtcdBinaries()}:${process.env["PATH"] ?? ""}`;
+  const PATH = `${releasedEtcdBinaries()}:${join(repositoryRoot, "dist/bin")}:${process.env["PATH"] ?? ""}`;
   const env = { PATH, URL: member.clientUrl, ETCDCTL_ENDPOINTS: member.clientUrl, ...variables };
   return new Promise((resolve) => {
     const options = { env, cwd: member.folder, timeout: 120_000 };

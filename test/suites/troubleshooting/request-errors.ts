@@ -36,7 +36,7 @@ export async function provokeRequestErrors(reader: Reader): Promise<void> {
   await shell(member, "etcdctl get --prefix filled/ > /dev/null");
   await reader.lookUp("apply request took too long", member, {
     seen: readFileSync(member.logPath, "utf8"),
-    cause: /"request":"key:\\"filled\/\\" range_end/,
+    cause: /^Range filled\/ /m,
   });
 
   await provoke(
@@ -59,6 +59,6 @@ export async function provokeSlowDisk(reader: Reader): Promise<void> {
   await member.client.put("key", "value", 60_000);
   await reader.lookUp("etcdserver: request timed out", member, {
     seen,
-    cause: /^(?=[^]*has_leader 1)(?=[^]*fsync_duration_seconds_sum ([7-9]|\d\d)\.)/,
+    cause: /^Main cause: m0 has a slow disk[^]*^Put key \(failed\) .* disk [\d,]{5} ms/m,
   });
 }
