@@ -108,6 +108,7 @@ export const SERVER_STEPS: readonly Step[] = [
     ["root", "cgroup v1"],
     suite("memory-mixes/memory-mixes"),
   ),
+  step("top-quiz", "top names a hidden cause of slowness", ["root", "strace"], suite("top-quiz/top-quiz")),
   step(
     "full-disk",
     "A member on a full disk exits cleanly and recovers",
