@@ -151,7 +151,7 @@ async function superviseMember(
     // responses.
     const links = { peerServer, podAddresses, presence: new ServicePresence(nodeClock) };
     const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version, links);
-    const clientHttp = new ClientHttp({ config, logger, sources, clientPort });
+    const clientHttp = new ClientHttp({ ...member, sources });
     const run = await MemberRun.open({ ...member, ...links, recipient, clientHttp, onStep });
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);

@@ -153,6 +153,7 @@ function authSection(settings: Settings, authToken: AuthTokenConfig) {
 function observabilitySection(settings: Settings, logRotation: LogRotation | undefined) {
   return {
     metrics: settings.get("metrics") === "extensive" ? ("extensive" as const) : ("basic" as const),
+    enablePprof: settings.get("enable-pprof"),
     logLevel: parseLogLevel(settings) ?? "info",
     logFormat: (settings.get("log-format") || "json") as LogFormat,
     logOutputs: resolveLogOutputs(settings),

@@ -124,6 +124,7 @@ export interface Config {
   readonly bcryptCost: number;
 
   readonly metrics: "basic" | "extensive";
+  readonly enablePprof: boolean;
   readonly logLevel: LogLevel;
   readonly logFormat: LogFormat;
   /** `stderr`, `stdout` or the path of a file. */

@@ -3,6 +3,7 @@ import { registerNodeMetrics } from "../api/telemetry/node-metrics.ts";
 import type { Config } from "../config/config.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import type { Node } from "../node/node.ts";
+import { PprofEndpoints } from "../observability/pprof-endpoints.ts";
 import { prometheusMetrics, type ScrapableMetrics } from "../observability/prometheus-metrics.ts";
 import { observeThreads } from "../observability/thread-metrics.ts";
 import type { Logger } from "../ports/logger.ts";
@@ -36,6 +37,7 @@ export interface MemberProcess extends FailureHandling, MethodDependencies {
   readonly peerServer: PeerServer;
   readonly peerTls: PeerTlsSettings;
   readonly verifier: DataVerifier;
+  readonly pprof: PprofEndpoints | undefined;
 }
 
 /**
@@ -59,6 +61,9 @@ export async function openMemberProcess(
   const peerServer = new PeerServer({ config, tls: peerTls, logger, guard, metrics, onFatal, onOperatorHost });
   const auth = await createServiceAuth(config, logger);
   const tracer = await createTracer(config, logger);
+  // As in etcd, the debug level enables the profiles too.
+  const pprof = config.enablePprof || config.logLevel === "debug" ? await PprofEndpoints.load() : undefined;
+  if (pprof) logger.info("pprof is enabled", { path: "/debug/pprof" });
   const policy = await MemberPolicy.load(config, logger);
   await peerServer.listen();
   await clientPort.listen(clientServer, onFatal);
@@ -66,12 +71,16 @@ export async function openMemberProcess(
   observeThreads(metrics, clientPort.ioThreads);
   const verifier = new DataVerifier({ folder: resolveDataFolder(config), clock: nodeClock, logger });
   verifier.registerMetrics(metrics);
-  return { config, logger, onFatal, guard, metrics, clientPort, peerServer, peerTls, auth, tracer, policy, verifier };
+  const ports = { clientPort, peerServer, peerTls };
+  return { config, logger, onFatal, guard, metrics, ...ports, auth, tracer, pprof, policy, verifier };
 }
 
-/** Connects a node that has started to the metrics and the policy, and compares its data if the flags ask for that. */
-export async function prepareNode({ config, metrics, policy, onFatal }: MemberProcess, node: Node): Promise<void> {
+/** Connects a node that has started to the metrics, profiles and policy, and compares its data if the flags ask for it. */
+export async function prepareNode(member: MemberProcess, node: Node): Promise<void> {
+  const { config, metrics, pprof, policy, onFatal } = member;
   registerNodeMetrics(node, metrics, nodeIdentity(config));
+  const leadsOthers = (): boolean => node.leadership.isLeader && node.machine.membership.members.length > 1;
+  if (pprof) pprof.harmfulPauseMs = () => (leadsOthers() ? config.electionTimeoutMs : Infinity);
   await policy?.start(node, metrics, onFatal);
   if (config.featureGates.InitialCorruptCheck) await node.corruptionCheck.runInitialCheck();
 }

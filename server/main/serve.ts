@@ -47,7 +47,7 @@ export async function serve(config: Config, logger: Logger): Promise<void> {
     const node = await startMember({ ...member, onVersion, onFatal: onMemberExit });
     stop = () => stopMember(member, node, { beforeNodeStop: () => onVersion(node.machine) });
     observeEventLoopDelay(metrics);
-    const http = new ClientHttp({ config, logger, clientPort, sources: nodeHttpSources(node, metrics) });
+    const http = new ClientHttp({ ...member, sources: nodeHttpSources(node, metrics) });
     clientPort.startProbes(http.probes);
     await prepareNode(member, node);
     await node.published;

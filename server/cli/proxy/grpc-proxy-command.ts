@@ -3,6 +3,7 @@ import { registerBugMetrics } from "../../api/telemetry/bug-metrics.ts";
 import { jsonLogger } from "../../observability/json-logger.ts";
 import { callMetrics } from "../../observability/call-metrics.ts";
 import { observeEventLoopDelay } from "../../observability/event-loop-delay.ts";
+import { PprofEndpoints } from "../../observability/pprof-endpoints.ts";
 import { prometheusMetrics, type ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
 import { standardErrorLogger } from "../io/standard-log.ts";
 import { GrpcServer } from "../../grpc/grpc-server.ts";
@@ -44,7 +45,8 @@ async function start(flags: FlagValues): Promise<void> {
   const level = flags.isEnabled("debug") ? "debug" : "info";
   const logger = standardErrorLogger((output) => jsonLogger(output, level, "kvorum/grpc-proxy"));
   const { guard } = handleFailures(logger);
-  if (flags.isEnabled("enable-pprof")) logger.warn("--enable-pprof has no effect, because Kvorum is not a Go program");
+  const pprof = flags.isEnabled("enable-pprof") ? await PprofEndpoints.load() : undefined;
+  if (pprof) logger.info("gRPC proxy enabled pprof", { path: "/debug/pprof" });
   const address = flags.text("listen-addr");
   const serverTls = await loadProxyServerTls(flags, logger);
   const port = await bindClientPort(address, serverTls?.server, { logger, guard });
@@ -58,7 +60,7 @@ async function start(flags: FlagValues): Promise<void> {
   const grpc = createGrpcServer(flags, proxy.methods, { logger, metrics, guard });
   const selfConnection = createSelfConnection(flags, serverTls?.self);
   const http = proxyHttp(httpSources({ upstream, tls, selfConnection, metrics, logger }));
-  port.serve({ grpc, http });
+  port.serve({ grpc, http: pprof?.before(http) ?? http });
   const metricsAddress = flags.text("metrics-addr");
   if (metricsAddress !== "") {
     const metricsPort = await bindMetricsPort(metricsAddress, serverTls?.server, { logger, guard });

@@ -6,8 +6,8 @@ export const MONITORING_OPTIONS = [
     name: "enable-pprof",
     kind: "bool",
     default: "false",
-    status: "ignored",
-    help: "Serve Go's runtime profiles under /debug/pprof/. Kvorum is not a Go program.",
+    status: "works",
+    help: "Serve CPU and heap profiles under /debug/pprof/ on the client URLs. --log-level=debug does so too.",
   },
   {
     name: "metrics",

@@ -12,6 +12,7 @@ import { httpHandler, type HttpSources } from "../../gateway/http-handler.ts";
 import type { JsonCallOptions } from "../../gateway/json-exchange.ts";
 import { withNormalizedTarget, withCleanPathRedirect } from "../../gateway/request-target.ts";
 import type { Node } from "../../node/node.ts";
+import type { PprofEndpoints } from "../../observability/pprof-endpoints.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { BoundMethod } from "../../rpc/service.ts";
 
@@ -20,6 +21,7 @@ export interface ClientHttpOptions {
   readonly logger: Logger;
   readonly sources: HttpSources;
   readonly clientPort: Pick<HttpSources, "checkThreads">;
+  readonly pprof?: PprofEndpoints | undefined;
 }
 
 /**
@@ -37,7 +39,7 @@ export class ClientHttp {
   readonly #isGatewayEnabled: boolean;
   #active: { readonly gateway: Gateway; readonly node: Node } | undefined;
 
-  constructor({ config, logger, sources, clientPort: { checkThreads } }: ClientHttpOptions) {
+  constructor({ config, logger, sources, pprof, clientPort: { checkThreads } }: ClientHttpOptions) {
     const { cors, hostWhitelist, enableGrpcGateway, clientTls } = config;
     this.#isGatewayEnabled = enableGrpcGateway;
     this.#access = {
@@ -60,7 +62,7 @@ export class ClientHttp {
       const isGateway = active !== undefined && Gateway.handlesPath(request.url ?? "/");
       return isGateway ? active.gateway.handle(request, response) : nonGatewayHandler(request, response);
     });
-    this.all = withNormalizedTarget(accessControl(this.#access, all));
+    this.all = withNormalizedTarget(accessControl(this.#access, pprof?.before(all) ?? all));
   }
 
   /** Starts serving these methods through the JSON gateway, if it is enabled. */

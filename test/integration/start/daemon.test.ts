@@ -20,9 +20,11 @@ test("a member works after its installation and its working directory are remove
   symlinkSync(join(repositoryRoot, "node_modules"), join(root, "node_modules"));
   writeFileSync(policy, "{}");
   const command = ["sh", "-c", 'cd "$0" && exec dist/bin/etcd "$@"', root];
-  const member = await startServer(command, tempFolder(), [...FLAGS, `--policy-file=${policy}`]);
+  const member = await startServer(command, tempFolder(), [...FLAGS, `--policy-file=${policy}`, "--enable-pprof"]);
   rmSync(root, { recursive: true });
   await exerciseMember(member);
+  for (const profile of ["heap", "profile?seconds=1"])
+    expect((await fetch(`${member.clientUrl}/debug/pprof/${profile}`)).status).toBe(200);
   writeFileSync(policy, "quotas: 1");
   await member.logged("line 1");
 });

@@ -189,7 +189,6 @@ describe("a configuration", () => {
     ["--max-wals 7", "--max-wals is accepted and has no effect"],
     ["--max-snapshots 5", "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8."],
     ["--v2-deprecation write-only", "--v2-deprecation is deprecated and scheduled for removal in v3.8."],
-    ["--enable-pprof", "--enable-pprof is accepted and has no effect"],
   ])("produces a warning for %s", (line, message) => {
     expect(loadWarnings(line)).toEqual(expect.arrayContaining([expect.stringContaining(message)]));
   });
