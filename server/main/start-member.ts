@@ -35,7 +35,7 @@ import { nodeConfig } from "./node-config.ts";
 import { RemovedError } from "./removed-error.ts";
 import { peerServerName, withServerName } from "./listeners/peer-server-name.ts";
 import { peerClientTls, type PeerTlsSettings } from "./listeners/peer-tls.ts";
-import { slowApplyFields } from "./slow-apply-fields.ts";
+import { slowApplyFields } from "../api/telemetry/slow-apply-fields.ts";
 import { swappedDataAdvice } from "./swapped-data.ts";
 import type { DataVerifier } from "./verification/data-verifier.ts";
 import { standaloneLocks } from "./lock-folder.ts";
