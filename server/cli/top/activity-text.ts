@@ -1,7 +1,7 @@
 import { CALL_WAITS, type CallWait } from "../../base/call-usage.ts";
 import { formatBytes } from "../../base/format-bytes.ts";
 import { formatTable } from "../io/terminal-text.ts";
-import type { ActivitySummary, KeyRow, SlowCallRow } from "./activity-summary.ts";
+import type { ActivitySummary, SlowCallRow } from "./activity-summary.ts";
 import type { Finding } from "./finding.ts";
 import { clientText, figure, percent, totalMs, type MemberFigures } from "./member-figures.ts";
 
@@ -77,12 +77,12 @@ function memberCells(member: MemberFigures): readonly string[] {
 
 /** The groups come first, each with a star, and then the single keys. */
 function keyCells({ prefixes, keys }: ActivitySummary["mostRead"]): readonly (readonly string[])[] {
-  const cells = ({ key, operation, perSecond, bytesPerSecond }: KeyRow, suffix: string): readonly string[] => [
-    `${key}${suffix}${operation === "list" ? " (lists)" : ""}`,
+  const rows = [...prefixes.map((row) => ({ ...row, key: `${row.key}*` })), ...keys];
+  return rows.map(({ key, operation, perSecond, bytesPerSecond }) => [
+    operation === "list" ? `${key} (lists)` : key,
     figure(perSecond),
     formatBytes(bytesPerSecond),
-  ];
-  return [...prefixes.map((row) => cells(row, "*")), ...keys.map((row) => cells(row, ""))];
+  ]);
 }
 
 function slowCallCells(call: SlowCallRow): readonly string[] {

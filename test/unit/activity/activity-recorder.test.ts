@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { HeavyHitters } from "../../../server/activity/heavy-hitters.ts";
 import { collectGarbage } from "../../support/harness/collect-garbage.ts";
@@ -6,6 +6,15 @@ import { testRecorder } from "./test-recorder.ts";
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 const range = (key: string, rangeEnd = "") => ({ key: Buffer.from(key), rangeEnd: Buffer.from(rangeEnd) });
+
+const within = (share) => expect.toSatisfy((count) => Math.abs(count / 400_000 / share - 1) < 0.1);
+
+const heapBytes = async () => {
+  await collectGarbage();
+  return process.memoryUsage().heapUsed;
+};
+
+const name = (id) => Buffer.alloc(10_000, `ä${id}`).toString();
 
 test("a sketch keeps every subject above its share, and never overstates one", () => {
   const additions = fc.array(fc.tuple(fc.nat(30), fc.integer({ min: 1, max: 50 })), { maxLength: 300, size: "max" });
@@ -36,7 +45,6 @@ test.each([1, 2, 3])("a sample of a saturating load gives the rates within a ten
     if (call % 20_000 === 0) recorder.tick();
   }
   const { calls, clients, prefixes, keys } = report();
-  const within = (share) => expect.toSatisfy((count) => Math.abs(count / 400_000 / share - 1) < 0.1);
   expect(calls).toBe(400_000);
   expect(clients.slice(0, 2).map((client) => [client.caller.user, client.calls])).toEqual([
     ["noisy", within(0.5)],
@@ -87,13 +95,8 @@ test("a transaction counts the operations of the branch that it took", () => {
 });
 
 test("the recorder stays under 4 MiB with ever new clients and keys of 10 KB", async () => {
-  const heapBytes = async () => {
-    await collectGarbage();
-    return process.memoryUsage().heapUsed;
-  };
   const before = await heapBytes();
   const { recorder, put, sleep, report } = testRecorder();
-  const name = (id) => Buffer.alloc(10_000, `ä${id}`).toString();
   for (let call = 0; call < 7000; call++) {
     put(
       `/${name(call).slice(0, 90)}/${name(call)}`,

@@ -86,8 +86,9 @@ test.each([
   expect(summarize(changes).findings.map(({ text }) => text)).toEqual(texts);
 });
 
+const far = (standby) => ({ 0: { trips: [0, 1, 80] }, 2: { trips: [80, 80, 0], ...standby } });
+
 test("a distant standby is a cause only while its calls wait", () => {
-  const far = (standby) => ({ 0: { trips: [0, 1, 80] }, 2: { trips: [80, 80, 0], ...standby } });
   expect(summarize(far({ calls: 0 }), { learner: 2 }).findings).toEqual([]);
   expect(summarize(far({ waits: { peers: 48 } }), { learner: 2 }).findings).toMatchObject([
     { cause: "link", members: ["m2"] },
