@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
-import { Connection } from "../../suites/memory-mixes/connection.ts";
+import { Connection } from "../../support/clients/raw-connection.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
