@@ -14,14 +14,16 @@ const PERIOD_MS = 10_000;
 /** The finished periods that are kept. With the current one, they cover 50 to 60 seconds. */
 const PAST_PERIODS = 5;
 /** Each tick starts by recording every call, and halves the rate after this many samples. */
-const SAMPLES_PER_RATE = 48;
+const SAMPLES_PER_RATE = 16;
 /** A call above one of these sizes is always recorded, which costs little beside the call itself. */
 const HEAVY_BYTES = 64 * 1024;
-const HEAVY_THREAD_US = 500;
+const HEAVY_THREAD_US = 2000;
 /** One response of a stream in this many is charged the thread's time since the last charge. */
 const RESPONSES_PER_CHARGE = 13;
 /** In the ranking of keys, this many bytes weigh as much as one operation. */
 const BYTES_PER_OPERATION = 16 * 1024;
+/** A call replaces the slowest one only if it is this much slower. In a growing queue, every call would be a record. */
+const SLOWER_FACTOR = 1.05;
 /** A link counts as slow only if this many probes in a row were. */
 const KEPT_PROBES = 3;
 
@@ -35,7 +37,7 @@ export interface ActivityDependencies {
 
 /**
  * Records where calls wait, and which clients and keys cause the load. The waits of every call are added up. The rankings
- * take a sample of at most a few hundred calls a second, and its memory is fixed.
+ * take a sample of under two hundred small calls a second, and their memory is fixed.
  */
 export class ActivityRecorder {
   readonly waitsUs: Record<Wait, number> = {
@@ -56,6 +58,9 @@ export class ActivityRecorder {
   #stride = 1;
   #samples = 0;
   #responses = 0;
+  #ticks = 0;
+  /** Each tick keeps only its slowest call, because the calls of one batch are equally slow and would fill the list. */
+  #slowUs = 0;
 
   constructor(dependencies: ActivityDependencies) {
     this.#dependencies = dependencies;
@@ -88,7 +93,8 @@ export class ActivityRecorder {
   }
 
   tick(): void {
-    [this.#stride, this.#samples] = [1, 0];
+    this.#ticks++;
+    [this.#stride, this.#samples, this.#slowUs] = [1, 0, 0];
     const nowMs = this.#dependencies.sources.clock.read();
     if (nowMs - this.#current.start.atMs < PERIOD_MS - TICK_MS / 2) return;
     this.#past = this.periods.slice(-PAST_PERIODS);
@@ -139,7 +145,7 @@ export class ActivityRecorder {
     waitsUs.eventLoop += call.eventLoop;
     waitsUs.memory += call.memory;
     waitsUs.rateLimit += call.rateLimit;
-    if (call.totalUs > this.#current.slowest.minScore) this.#recordSlow(call, code);
+    if (call.totalUs > this.#slowUs) this.#recordSlow(call, code);
   }
 
   #recordSlow(call: CallRecord, code: number): void {
@@ -153,9 +159,8 @@ export class ActivityRecorder {
       code,
       waitsUs: { disk, peers, store, eventLoop, memory, rateLimit },
     };
-    // The calls of one batch are equally slow, and would fill the list.
-    const id = `${item.method} ${String(Math.floor(item.endUnixMs / 1000))} ${item.caller.address}`;
-    this.#current.slowest.add({ id, score: call.totalUs, item });
+    this.#slowUs = call.totalUs * SLOWER_FACTOR;
+    this.#current.slowest.add({ id: this.#ticks, score: call.totalUs, item });
   }
 
   #recordStream(call: CallRecord): void {

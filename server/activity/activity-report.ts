@@ -24,8 +24,8 @@ export function activityReport(
   const [start, end] = [must(periods[0]).start, recorder.readTotals()];
   const growth = (name: Exclude<keyof typeof end, "waitsUs">): number => end[name] - start[name];
   const ranking = (name: "work" | "prefixes" | "keys"): readonly Load[] =>
-    mergeLoads(periods.flatMap((period) => [...period[name].loads])).slice(0, REPORTED_ROWS);
-  const clients = mergeLoads([...periods.flatMap((period) => [...period.clients.loads]), ...watchLoads(connections)]);
+    mergeLoads(periods.flatMap((period) => period[name].loads)).slice(0, REPORTED_ROWS);
+  const clients = mergeLoads([...periods.flatMap((period) => period.clients.loads), ...watchLoads(connections)]);
   return {
     seconds: growth("atMs") / 1000,
     calls: growth("calls"),

@@ -1,3 +1,4 @@
+import { must } from "../base/assert.ts";
 import { Load, subjectId, type Subject } from "./load.ts";
 
 /**
@@ -6,51 +7,41 @@ import { Load, subjectId, type Subject } from "./load.ts";
  * insertion, so they are never too high.
  */
 export class HeavyHitters {
-  readonly #capacity: number;
-  readonly #rows = new Map<string, Row>();
+  readonly loads: Load[] = [];
+  readonly #ids: string[] = [];
+  readonly #slots = new Map<string, number>();
+  /** Each row's weight, plus the most that its subject may have had before the insertion. */
+  readonly #ranks: Float64Array;
 
   constructor(capacity: number) {
-    this.#capacity = capacity;
-  }
-
-  get loads(): Iterable<Load> {
-    return this.#rows.values();
+    this.#ranks = new Float64Array(capacity);
   }
 
   /** Adds weight to a subject, and returns its row for the caller to add the amounts. */
   add(subject: Subject, weight: number): Load {
     const id = subjectId(subject);
-    const row = this.#rows.get(id) ?? this.#insert(id, subject);
-    row.weight += weight;
-    row.samples++;
-    return row;
+    const slot = this.#slots.get(id) ?? this.#insert(id, subject);
+    const load = must(this.loads[slot]);
+    (this.#ranks[slot] as number) += weight;
+    load.weight += weight;
+    load.samples++;
+    return load;
   }
 
-  #insert(id: string, subject: Subject): Row {
-    const row = new Row(id, subject);
-    if (this.#rows.size >= this.#capacity) {
-      let lightest: Row | undefined;
-      for (const other of this.#rows.values()) if (!lightest || other.rank < lightest.rank) lightest = other;
-      if (lightest) this.#rows.delete(lightest.id);
-      row.inheritedWeight = lightest?.rank ?? 0;
+  /** Takes a free slot, or else that of the lowest rank. The new subject inherits that rank. */
+  #insert(id: string, subject: Subject): number {
+    const ranks = this.#ranks;
+    let slot = this.loads.length;
+    if (slot === ranks.length) {
+      slot = 0;
+      for (let other = 1; other < ranks.length; other++)
+        if ((ranks[other] as number) < (ranks[slot] as number)) slot = other;
+      this.#slots.delete(must(this.#ids[slot]));
     }
-    this.#rows.set(id, row);
-    return row;
-  }
-}
-
-class Row extends Load {
-  readonly id: string;
-  /** The most weight that the subject may have had before its insertion. */
-  inheritedWeight = 0;
-
-  constructor(id: string, subject: Subject) {
-    super(subject);
-    this.id = id;
-  }
-
-  get rank(): number {
-    return this.weight + this.inheritedWeight;
+    this.loads[slot] = new Load(subject);
+    this.#ids[slot] = id;
+    this.#slots.set(id, slot);
+    return slot;
   }
 }
 

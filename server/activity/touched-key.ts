@@ -1,5 +1,5 @@
 import { byteString, type ByteString } from "../base/byte-string.ts";
-import { prefixLength } from "../base/key-prefix.ts";
+import { prefixLength } from "../base/prefix-length.ts";
 import type { RequestOp, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
 import type { CallRecord } from "../rpc/call-record.ts";
 import { MAX_NAME_LENGTH, type KeyOperation } from "./load.ts";

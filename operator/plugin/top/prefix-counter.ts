@@ -1,4 +1,4 @@
-import { prefixLength } from "../../../server/base/key-prefix.ts";
+import { prefixLength } from "../../../server/base/prefix-length.ts";
 import { printable } from "../output.ts";
 
 /** Prefixes beyond this limit are counted together, so that memory stays bounded for any set of keys. */

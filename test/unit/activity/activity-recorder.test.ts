@@ -42,7 +42,7 @@ test.each([1, 2, 3])("a sample of a saturating load gives the rates within a ten
     if (draw < 3) put("/registry/leases/hot", { user: "locker" });
     else if (draw < 8) put(`/registry/events/default/${call}`, { user: "noisy" });
     else put(`/other-${call}/`, { address: `10.1.${call % 250}.${random.below(250)}` });
-    if (call % 20_000 === 0) recorder.tick();
+    if (call % 7000 === 0) recorder.tick();
   }
   const { calls, clients, prefixes, keys } = report();
   expect(calls).toBe(400_000);
@@ -52,6 +52,21 @@ test.each([1, 2, 3])("a sample of a saturating load gives the rates within a ten
   ]);
   expect([text(prefixes[0].key), prefixes[0].count]).toEqual(["/registry/events/", within(0.5)]);
   expect(keys.map(({ key, count }) => [text(key), count])).toEqual([["/registry/leases/hot", within(0.3)]]);
+});
+
+test("of 20,000 ever slower calls in a second, the recorder reads the keys of under a thousand", () => {
+  const { call, report } = testRecorder();
+  let reads = 0;
+  const request = {
+    get key() {
+      reads++;
+      return Buffer.from("/a/b");
+    },
+    value: Buffer.alloc(0),
+  };
+  for (let index = 0; index < 20_000; index++) call("Put", request, { workMs: 0.01 + index / 1e5 });
+  expect(reads).toBeLessThan(1000);
+  expect(report().slowest).toMatchObject([{ waits: { eventLoop: expect.closeTo(0.000205, 4.5) } }]);
 });
 
 test("a report covers the last minute, and forgets what came before", () => {
@@ -100,7 +115,7 @@ test("the recorder stays under 4 MiB with ever new clients and keys of 10 KB", a
   for (let call = 0; call < 7000; call++) {
     put(
       `/${name(call).slice(0, 90)}/${name(call)}`,
-      { user: `€${name(call)}`, workMs: 1 + call / 1e4 },
+      { user: `€${name(call)}`, workMs: 3 + call / 1e4 },
       Buffer.alloc(call),
     );
     sleep(10);
