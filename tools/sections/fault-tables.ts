@@ -15,11 +15,11 @@ export const FAULT_TABLES: Readonly<Record<string, FigureTable>> = {
   "failed-calls": {
     corner: "Failed calls, Kvorum / etcd 3.7.4",
     report: "faults",
-    figure: "failed calls, %",
+    figure: "failed calls",
     rows,
     columns: {
-      "One endpoint, %": { section: FAULT_CLIENTS.balanced },
-      "All three endpoints, %": { section: FAULT_CLIENTS.direct },
+      "One endpoint": { section: FAULT_CLIENTS.balanced },
+      "All three endpoints": { section: FAULT_CLIENTS.direct },
     },
   },
   "faults-balanced": { corner: "One endpoint", report: "faults", section: FAULT_CLIENTS.balanced, rows, columns },

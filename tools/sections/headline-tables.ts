@@ -11,20 +11,23 @@ const PLANE_MEMORY = controlPlane("anonymous memory of a member, median MiB");
 const FILL = { ...production("fill, transactions of 100 puts"), ...rate };
 const RESTART = { ...production("restart after kill -9"), ...time };
 const HASH = { ...production("HashKV"), ...time };
+const FEATURE_RATIOS = { "CPU time": { show: "Kvorum ÷ etcd, CPU time" }, Time: { show: "Kvorum ÷ etcd, time" } };
 
 /** The tables that summarize several benchmarks, for the README and docs/performance.md. */
 export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
   headline: {
-    corner: "One member",
+    corner: "Kvorum ÷ etcd 3.7.4, lower is better",
+    report: "features",
     rows: {
-      "CPU time under a real control plane, s": PLANE_CPU,
-      "Its memory, MiB": PLANE_MEMORY,
-      "Kubernetes updates per second on 100,000 keys": { ...production("Kubernetes update"), ...rate },
-      "Transactions of 100 puts per second": FILL,
-      "A restart after `kill -9`, s": RESTART,
-      "HashKV, s": HASH,
+      "The geometric mean of 55 features": { subject: "Core features, large input" },
+      "The newest ten of 100,000 keys": { subject: "newest ten, large" },
+      "A count of those keys": { subject: "count of all keys, large" },
+      "A get of 1 MB": { subject: "get of a large value, large" },
+      "Lists that saturate the member": { subject: "saturating lists, large" },
+      "`etcdutl snapshot restore`": { subject: "etcdutl snapshot restore, large" },
+      HashKV: { subject: "HashKV, large" },
     },
-    columns: { "Kvorum / etcd 3.7.4": {} },
+    columns: FEATURE_RATIOS,
   },
   features: {
     corner: "Kvorum ÷ etcd",
@@ -39,7 +42,7 @@ export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
       "`etcdutl snapshot restore`": { subject: "etcdutl snapshot restore, large" },
       HashKV: { subject: "HashKV, large" },
     },
-    columns: { "CPU time": { show: "Kvorum ÷ etcd, CPU time" }, Time: { show: "Kvorum ÷ etcd, time" } },
+    columns: FEATURE_RATIOS,
   },
   "etcd-ahead": {
     corner: "etcd is ahead in",
