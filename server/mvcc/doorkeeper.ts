@@ -14,7 +14,7 @@ export class Doorkeeper {
   #youngReads = 0;
 
   /**
-   * Checks whether a read was seen recently, and records it if not. A read is identified by the first record that it
+   * Checks whether a read was seen recently, and records it if not. A read is identified by one of the records that it
    * must fetch.
    */
   admits({ main, sub }: RevisionKey): boolean {

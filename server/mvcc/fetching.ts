@@ -27,8 +27,8 @@ export interface RecordCache {
   peek(revision: RevisionKey): Uint8Array | undefined;
   /** Counts a read's cache hits and misses. */
   countLookups(hits: number, misses: number): void;
-  /** Decides whether to cache the records of a large read. `first` is the first record that is not in memory. */
-  admitsLargeRead(first: RevisionKey): boolean;
+  /** Decides whether to cache the records of a large read. `missing` has the revisions of its first fetch. */
+  admitsLargeRead(missing: readonly RevisionKey[]): boolean;
   /** Caches a copy of a fetched record. */
   cacheFetched(revision: RevisionKey, record: Uint8Array): void;
 }
@@ -134,7 +134,7 @@ function cacheFetchedRecords(
 ): void {
   if (!allowance.isAdmissionChecked && isLargeRead(revisions)) {
     allowance.isAdmissionChecked = true;
-    if (!cache.admitsLargeRead(must(revisions[0]))) allowance.bytes = 0;
+    if (!cache.admitsLargeRead(revisions)) allowance.bytes = 0;
   }
   for (let i = 0; i < revisions.length && allowance.bytes > 0; i++) {
     const record = must(records[i]);

@@ -1,5 +1,5 @@
 import type { Compatibility } from "../base/compatibility.ts";
-import { assert } from "../base/assert.ts";
+import { assert, must } from "../base/assert.ts";
 import { byteString } from "../base/byte-string.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Revision } from "../base/ids.ts";
@@ -178,8 +178,13 @@ export class Mvcc implements RangeView, RecordCache {
     this.#stats.cacheMisses += misses;
   }
 
-  admitsLargeRead(first: RevisionKey): boolean {
-    return this.#doorkeeper.admits(first);
+  /**
+   * Reads that overlap mostly share their oldest record, so it identifies a read if the cache can hold all records. A
+   * smaller cache would evict such a read before its next use, and admits only a read that begins at the same record.
+   */
+  admitsLargeRead(missing: readonly RevisionKey[]): boolean {
+    if (!this.#cache.canHold(this.#sizes.rows, this.#sizes.bytes)) return this.#doorkeeper.admits(must(missing[0]));
+    return this.#doorkeeper.admits(missing.reduce((oldest, each) => (each.main < oldest.main ? each : oldest)));
   }
 
   /** Caches a record that was read from the store. */

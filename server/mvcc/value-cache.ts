@@ -57,6 +57,11 @@ export class ValueCache {
     return this.#young.bytes + this.#old.bytes;
   }
 
+  /** Checks whether this many records of this total size fit into one generation. */
+  canHold(records: number, bytes: number): boolean {
+    return bytes + records * ENTRY_OVERHEAD_BYTES <= this.#maxGenerationBytes * this.#usableFraction();
+  }
+
   get(main: Revision, sub: number): Uint8Array | undefined {
     this.#unreadGenerations = 0;
     const record = this.#young.records.get(main, sub);

@@ -42,7 +42,7 @@ test("a small read is cached immediately, and a large one only if it is repeated
     let cachedCount = 0;
     const cache = {
       ...NO_CACHE,
-      admitsLargeRead: (first: RevisionKey) => doorkeeper.admits(first),
+      admitsLargeRead: ([first]: readonly RevisionKey[]) => doorkeeper.admits(first!),
       cacheFetched: () => cachedCount++,
     };
     runFetch(fetchRecords(cache, revisions(from, count)), () => new Uint8Array(10));
@@ -53,6 +53,18 @@ test("a small read is cached immediately, and a large one only if it is repeated
   ]);
   for (let other = 1000; other < 1200; other++) countCached(other, 40);
   expect(countCached(1, 2000)).toBe(0);
+});
+
+test.each([
+  [1_000_000, true],
+  [100_000, false],
+])("with a cache of %i bytes, a page whose bounds have shifted is cached: %s", (valueCacheBytes, isCached) => {
+  const { mvcc, sizes } = new TestMachine({ valueCacheBytes }).machine;
+  sizes.addRows(1000, 1000);
+  const inKeyOrder = revisions(0, 1000).flatMap(({ main }) => revisions(1 + ((main * 7919 + 500) % 1000), 1));
+  const page = (from: number) => inKeyOrder.slice(from, from + 100);
+  for (const from of [0, 100, 200, 300, 101]) runFetch(fetchRecords(mvcc, page(from)), () => Uint8Array.of(1));
+  expect(inKeyOrder.filter((revision) => mvcc.peek(revision))).toEqual(isCached ? page(101) : []);
 });
 
 test("a read of two large values counts as large, but a read of one does not", () => {
