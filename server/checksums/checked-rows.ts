@@ -34,13 +34,14 @@ export interface CheckedRowsOptions {
   readonly onDamage: ((error: DamageError) => void) | undefined;
   /** Gets the bounds of rows without checksums after a scan has read them, and rejects if any of them may be wrong. */
   readonly verifyUnchecked?: ((bounds: KeyBounds) => Promise<void>) | undefined;
+  /** Whether the store below is empty, without groups, and is discarded unless a synced write completes it. */
+  readonly isImport?: boolean | undefined;
 }
 
 /** Gives a store without groups its first ones. Any rows that it has stay unchecked until they are migrated. */
 export async function writeFirstGroups(rows: RowStore, isEmpty: boolean): Promise<RowGroups> {
   const groups = firstGroups(isEmpty);
-  const operations = groups.list.map((group) => groupOperation(group.from, group));
-  await rows.write([...operations, rootOperation(groups)], { sync: true });
+  await rows.write(allDigests(groups), { sync: true });
   return groups;
 }
 
@@ -69,12 +70,15 @@ export class CheckedRows implements RowStore {
    * index, which reads only the later records, does not depend on a damaged group.
    */
   #beginsGroup = true;
+  /** An import stores no digest before its first synced write, because LevelDB rewrites tables that overlap. */
+  #defersDigests: boolean;
   #isClosed = false;
 
   constructor(rows: RowStore, groups: RowGroups, options: CheckedRowsOptions) {
     this.#rows = rows;
     this.#groups = groups;
     this.#options = options;
+    this.#defersDigests = options.isImport ?? false;
   }
 
   /** Whether some rows of an older format still lack their checksums. */
@@ -192,8 +196,12 @@ export class CheckedRows implements RowStore {
     if (this.#isClosed) return Promise.reject(storeClosedError("write", this.#options.folder));
     const result = this.#lastChange.then(async () => {
       const editor = new GroupEditor(this.#groups, this.#options.limits);
-      const batch = await build(editor);
-      const groups = editor.finish(batch);
+      let batch = await build(editor);
+      const groups = editor.finish(this.#defersDigests ? [] : batch);
+      if (sync && this.#defersDigests) {
+        batch = batch.concat(allDigests(groups));
+        this.#defersDigests = false;
+      }
       const written = this.#rows
         .write(batch, { sync })
         .then(() => void (this.#groups = groups))
@@ -247,6 +255,10 @@ export class CheckedRows implements RowStore {
     if (!this.#isClosed) this.#options.onDamage?.(error);
     return error;
   }
+}
+
+function allDigests(groups: RowGroups): StoreOperation[] {
+  return [...groups.list.map((group) => groupOperation(group.from, group)), rootOperation(groups)];
 }
 
 function isChecked({ list }: RowGroups, key: Uint8Array): boolean {

@@ -16,7 +16,10 @@ import type { Replica } from "./replica.ts";
 import type { SameUrls } from "./bootstrap/same-urls.ts";
 
 /** Opens the store in a folder. With `migrates`, a store of an older format adds its checksums in the background. */
-export type OpenStore = (folder: string, options?: { readonly migrates: boolean }) => Promise<Store>;
+export type OpenStore = (
+  folder: string,
+  options?: { readonly migrates?: boolean; readonly isImport?: boolean },
+) => Promise<Store>;
 
 /** The settings and dependencies for starting a member from its data directory. */
 export interface RecoverOptions {

@@ -6,6 +6,7 @@ import { verifyBootstrap } from "../../config/cluster/verify-bootstrap.ts";
 import { resolveAddress } from "../../host/resolve-address.ts";
 import { cryptoRandom } from "../../host/crypto-random.ts";
 import { openDiskStore } from "../../host/store/open-store.ts";
+import type { OpenRowsOptions } from "../../host/store/open-rows.ts";
 import { nodeClock } from "../../host/node-clock.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import type { Store } from "../../backend/store.ts";
@@ -159,9 +160,9 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   toolLog("info", "restored snapshot", logFields);
 }
 
-async function openLoggedStore(folder: string): Promise<Store> {
+async function openLoggedStore(folder: string, options?: OpenRowsOptions): Promise<Store> {
   const log = progressLog(toolLogger, "importing snapshot");
-  return meteredStore(await openDiskStore(folder), (_, bytes) => log(bytes));
+  return meteredStore(await openDiskStore(folder, options), (_, bytes) => log(bytes));
 }
 
 /** Logs the members of the new cluster, as etcd does. */

@@ -1,9 +1,10 @@
 import { join } from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { RowStore } from "../../backend/store.ts";
+import { assert } from "../../base/assert.ts";
 import { CheckedRows, hasRows, writeFirstGroups } from "../../checksums/checked-rows.ts";
 import { DEFAULT_GROUP_LIMITS } from "../../checksums/group-editor.ts";
-import { damagedDigestsError, readGroups, type RowGroups } from "../../checksums/row-groups.ts";
+import { damagedDigestsError, firstGroups, readGroups, type RowGroups } from "../../checksums/row-groups.ts";
 import { writeDurableFile } from "../../files/durable-file.ts";
 import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
@@ -24,6 +25,8 @@ export interface OpenRowsOptions {
   readonly member?: MemberStoreOptions | undefined;
   /** Whether a member adds checksums to rows of an older format. The data directory must have the current format. */
   readonly migrates?: boolean;
+  /** Whether the folder is new, and the caller discards it unless a synced write has completed the store. */
+  readonly isImport?: boolean;
   /** Chooses the tables that a tool verifies before it opens the store. By default, those are all. */
   readonly tablesToCheck?: (manifest: Manifest) => readonly TableFile[];
 }
@@ -40,8 +43,9 @@ export interface OpenRows {
 
 /** Opens or creates the LevelDB database in a folder, with the checksums of its rows. */
 export async function openRows(folder: string, options: OpenRowsOptions): Promise<OpenRows> {
-  const { member, migrates = false } = options;
+  const { member, migrates = false, isImport = false } = options;
   const hasChecksums = await nodeDisk.exists(join(folder, CHECKSUMS_FILE));
+  assert(!(isImport && hasChecksums), "an import begins in a new folder");
   let unchecked: UncheckedTables | undefined;
   const checkTables: TableCheck = async (manifest) => {
     if (!member) return checkForTool(folder, manifest, options.tablesToCheck?.(manifest) ?? manifest.tables);
@@ -51,12 +55,13 @@ export async function openRows(folder: string, options: OpenRowsOptions): Promis
   };
   const stored = await openLeveldownStore(folder, member, checkTables);
   try {
-    const groups = await findGroups(stored, folder, hasChecksums, migrates);
+    const groups = isImport ? firstGroups(true) : await findGroups(stored, folder, hasChecksums, migrates);
     if (!groups)
       return { rows: stored, isOldFormat: true, hasUncheckedRows: () => true, beforeClose: done, afterClose: done };
     if (groups.isComplete || !hasChecksums)
       return await withChecksums(stored, groups, folder, {
         member,
+        isImport,
         hasChecksums,
         unchecked: migrates ? unchecked : undefined,
       });
@@ -77,9 +82,10 @@ async function withChecksums(
   folder: string,
   {
     member,
+    isImport,
     hasChecksums,
     unchecked,
-  }: Pick<OpenRowsOptions, "member"> & {
+  }: Pick<OpenRowsOptions, "member" | "isImport"> & {
     readonly hasChecksums: boolean;
     readonly unchecked: UncheckedTables | undefined;
   },
@@ -88,6 +94,7 @@ async function withChecksums(
     folder,
     limits: DEFAULT_GROUP_LIMITS,
     nextIteration,
+    isImport,
     onDamage: member?.onUnreadable,
     verifyUnchecked: unchecked && ((bounds) => verifyRead(unchecked, bounds)),
   });
