@@ -4,11 +4,12 @@ import { freeBytes } from "../../../server/host/disk/free-space.ts";
 import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
 import type { Disk } from "../../../server/ports/disk.ts";
 import type { JobProgress } from "../../types/jobs/job-progress.ts";
+import type { OpenStore } from "../../../server/data-dir/recovered.ts";
 
 /** The host services that a Job uses. Tests can replace them. */
 export interface JobDependencies {
   readonly disk: Disk;
-  readonly openMemberStore: (folder: string) => Promise<Store>;
+  readonly openMemberStore: OpenStore;
   /** Returns the number of bytes that can still be written in a folder. */
   readonly freeBytes: (folder: string) => Promise<number>;
   /** The limit of the pod's ephemeral storage, which `freeBytes` cannot see. */
@@ -33,7 +34,7 @@ export function createJobDependencies(log: (line: string) => void): JobDependenc
 /**
  * Opens a member's store. LevelDB is imported on demand, because only the Jobs that work on a member's volume need it.
  */
-async function openMemberStore(folder: string): Promise<Store> {
+async function openMemberStore(folder: string, options?: Parameters<OpenStore>[1]): Promise<Store> {
   const { openDiskStore } = await import("../../../server/host/store/open-store.ts");
-  return openDiskStore(folder);
+  return openDiskStore(folder, options);
 }
