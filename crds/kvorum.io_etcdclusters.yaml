@@ -3217,6 +3217,10 @@ spec:
                         type: integer
                         format: int64
                         description: The index of the last committed entry in the member's Raft log.
+                      reason:
+                        type: string
+                        maxLength: 4096
+                        description: Why the member is not healthy, as a condition's reason. Absent while it only joins, leaves or lacks a quorum.
                       message:
                         type: string
                         maxLength: 4096

@@ -6,6 +6,9 @@ const STARTING_REASONS: ReadonlySet<string> = new Set(["ContainerCreating", "Pod
 /** The length to which a message is truncated, so that it fits into a condition. */
 const MAX_MESSAGE_LENGTH = 300;
 
+/** The end of the scheduler's message, which says for each node why evicting other pods would not help either. */
+const SCHEDULER_AFTERWORD = /\.? (no new claims to deallocate|preemption: ).*$/s;
+
 type Pod = Pick<NonNullable<(typeof podKind)["objects"]>, "spec" | "status">;
 type ContainerStatus = NonNullable<NonNullable<Pod["status"]>["containerStatuses"]>[number];
 
@@ -20,7 +23,7 @@ export function podFailureReason({ spec, status }: Pod): string | undefined {
   if (failure !== undefined) return failure;
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   if (scheduled?.status !== "False") return undefined;
-  return formatReason(scheduled.reason ?? "Unschedulable", scheduled.message);
+  return formatReason(scheduled.reason ?? "Unschedulable", scheduled.message?.replace(SCHEDULER_AFTERWORD, ""));
 }
 
 function containerFailureReason({ name, state, lastState }: ContainerStatus, spec: Pod["spec"]): string | undefined {

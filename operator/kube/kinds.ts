@@ -15,6 +15,7 @@ import type {
   V1Service,
   V1ServiceAccount,
   V1StatefulSet,
+  V1StorageClass,
 } from "@kubernetes/client-node";
 import type { Stored } from "./kube-object.ts";
 import { clusterScopedKind, namespacedKind, type ResourceKind } from "./resource-kind.ts";
@@ -72,7 +73,11 @@ export const volumeKind: ResourceKind<Stored<V1PersistentVolume>> = clusterScope
 
 /** The kinds that only the plugin reads. */
 export const namespaceKind: ResourceKind = clusterScopedKind("v1", "Namespace", "namespaces");
-export const storageClassKind: ResourceKind = clusterScopedKind("storage.k8s.io/v1", "StorageClass", "storageclasses");
+export const storageClassKind: ResourceKind<Stored<V1StorageClass>> = clusterScopedKind(
+  "storage.k8s.io/v1",
+  "StorageClass",
+  "storageclasses",
+);
 export const priorityClassKind: ResourceKind = clusterScopedKind(
   "scheduling.k8s.io/v1",
   "PriorityClass",

@@ -6,12 +6,12 @@ import type { ResourceKind } from "../kube/resource-kind.ts";
 import type { ClusterReason } from "../types/cluster/condition-reason.ts";
 import { findCondition } from "../types/condition.ts";
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
+import { clusterStage } from "./cluster-stage.ts";
 import { PluginError } from "./plugin-error.ts";
+import { ProgressPrinter, type Stage } from "./progress-printer.ts";
 import type { Session } from "./session.ts";
 
 const POLL_MS = 1000;
-/** The interval at which an unchanged message is repeated, to show that the plugin is still running. */
-const REPEAT_MS = 30_000;
 
 /**
  * The reasons of the Ready condition that the operator reports only after it has finished its work on the members and
@@ -24,13 +24,29 @@ const LOW_PRIORITY_REASONS: readonly string[] = [
   "RolloutBlocked",
 ] satisfies readonly ClusterReason[];
 
-/** The message for an object that has no status yet. */
-export const WAITING_FOR_OPERATOR = "waiting for the operator, which must be running and watching this namespace";
-
 /** The state of a change that the operator is making. */
 export interface Progress {
   readonly state: "Running" | "Done" | "Failed";
   readonly message: string;
+  /** What to print while the change runs. Without it, each message is a phase. */
+  readonly stage?: Stage;
+}
+
+/** The progress of an object that has no current status yet. */
+export const WAITING_FOR_OPERATOR = heldUp(
+  "waiting for the operator, which must be running and watching this namespace",
+);
+
+/** Returns the progress of a wait that is printed only if it lasts. */
+export function heldUp(message: string): Progress {
+  return { state: "Running", message, stage: { obstacle: message } };
+}
+
+/** Puts the name of an object before each text of its progress. */
+export function labeled(label: string, { state, message, stage }: Progress): Progress {
+  const { phase, obstacle } = stage ?? {};
+  const texts = { phase: phase && `${label}: ${phase}`, obstacle: obstacle && `${label}: ${obstacle}` };
+  return { state, message: `${label}: ${message}`, ...(stage && { stage: { ...stage, ...texts } }) };
 }
 
 /**
@@ -39,21 +55,18 @@ export interface Progress {
  */
 export async function follow(session: Session, poll: () => Promise<Progress>, timeoutMs = 0): Promise<string> {
   const startMs = performance.now();
-  let lastPrinted = { message: "", atMs: 0 };
+  const printer = new ProgressPrinter((line) => session.printNote(line));
   for (;;) {
-    const { state, message } = await poll().catch((error: unknown): Progress => {
+    const { state, message, stage } = await poll().catch((error: unknown): Progress => {
       if (!isFault(error, "Unavailable", "Timeout", "TooManyRequests")) throw error;
-      return { state: "Running", message: `retrying: ${error.message}` };
+      return heldUp(`retrying: ${error.message}`);
     });
     if (state === "Done") return message;
     if (state === "Failed") throw new PluginError(message);
     const elapsedMs = performance.now() - startMs;
     if (timeoutMs > 0 && elapsedMs >= timeoutMs)
       throw new PluginError(`timed out, and the change continues: ${message}`);
-    if (message !== lastPrinted.message || elapsedMs - lastPrinted.atMs >= REPEAT_MS) {
-      session.printNote(`[${(elapsedMs / 1000).toFixed(0)}s] ${message}`);
-      lastPrinted = { message, atMs: elapsedMs };
-    }
+    printer.update(stage ?? { phase: message }, message, elapsedMs);
     await sleep(POLL_MS);
   }
 }
@@ -94,13 +107,13 @@ export function canceledProgress({ metadata: { name } }: EtcdCluster, cause: str
  * because of one of `LOW_PRIORITY_REASONS`.
  */
 export function clusterProgress(
-  { metadata, status }: EtcdCluster,
+  cluster: EtcdCluster,
   failureReasons: readonly ClusterReason[],
   result: string | undefined,
 ): Progress {
+  const { metadata, status } = cluster;
   const ready = findCondition(status?.conditions, "Ready");
-  if (!ready || status?.observedGeneration !== metadata.generation)
-    return { state: "Running", message: WAITING_FOR_OPERATOR };
+  if (!ready || status?.observedGeneration !== metadata.generation) return WAITING_FOR_OPERATOR;
   const { reason, message } = ready;
   if (failureReasons.some((failure) => failure === reason))
     return { state: "Failed", message: `${reason}: ${message}` };
@@ -108,10 +121,8 @@ export function clusterProgress(
     LOW_PRIORITY_REASONS.includes(reason) && status?.members?.every(({ healthy }) => healthy) === true;
   if (isOtherwiseHealthy && result !== undefined)
     return { state: "Done", message: `${result}; the cluster is not Ready, because of ${reason}` };
-  if (ready.status !== "True") return { state: "Running", message };
-  return result === undefined
-    ? { state: "Running", message: "waiting for the operator's next step" }
-    : { state: "Done", message: result };
+  if (ready.status !== "True") return { state: "Running", message, stage: clusterStage(cluster) };
+  return result === undefined ? heldUp("waiting for the operator's next step") : { state: "Done", message: result };
 }
 
 /** Throws if the cluster is paused or hibernated (scaled to zero), because the operator would not act on the change. */

@@ -141,6 +141,8 @@ export const ANNOTATIONS = {
   partnerRole: "kvorum.io/partner-role",
   /** On a claim: the ID of the cluster that has replaced this site in a failover. */
   successor: "kvorum.io/successor",
+  /** On an EtcdCluster that has failed over: the ID of the former cluster, once its site is fenced. */
+  fenced: "kvorum.io/fenced",
   /** Set by a user on a copy of an EtcdBackup, to the copy's own UID: allows the copy to delete the snapshot. */
   ownsSnapshot: "kvorum.io/owns-snapshot",
   /** On a claim: a digest of the cluster's CA certificate. */

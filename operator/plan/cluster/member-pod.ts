@@ -127,9 +127,11 @@ export function unhealthyPodMessage(observation: Observation, ordinal: number): 
   }
   const unmounted = mountFailureMessage(observation, pod);
   if (unmounted !== undefined) return unmounted;
-  const unbound = process.kind === "Unreachable" ? unboundClaimMessage(observation, ordinal) : undefined;
-  // A claim can also be pending because its pod is not scheduled, so the message includes the pod's problem.
-  const advice = pod.isUnscheduled ? schedulingAdvice(claimAt(observation, ordinal)) : "";
+  const claim = claimAt(observation, ordinal);
+  const isClaimIrrelevant = process.kind !== "Unreachable" || (pod.isUnscheduled && claim?.unbound?.isWaitingForPod);
+  const unbound = isClaimIrrelevant ? undefined : unboundClaimMessage(observation, ordinal);
+  // Without its events, a claim may also be pending because of its pod, so the message includes the pod's problem.
+  const advice = pod.isUnscheduled ? schedulingAdvice(claim) : "";
   if (unbound !== undefined) return `${name} cannot start${parenthesize(problem)}, and ${unbound}${advice}`;
   if (pod.isUnscheduled) return `${name} cannot be scheduled ${since(sinceMs)}${parenthesize(problem)}${advice}`;
   const progress = memberProgress(observation, pod);
@@ -178,7 +180,7 @@ function schedulingAdvice(claim: Claim | undefined): string {
   if (claim?.unbound?.hasProvisioningFailed) return ": check that StorageClass and its provisioner";
   if (claim?.node) return `: its volume is tied to the node ${claim.node.name}, so make that node fit the pod`;
   const where = claim?.zone === undefined ? "" : ` in the zone ${claim.zone}, to which its volume is tied`;
-  return `: add a node that fits${where}, or relax spec.scheduling`;
+  return `: add a node that fits${where}, or relax spec.resources or spec.scheduling`;
 }
 
 function parenthesize(text: string | undefined): string {

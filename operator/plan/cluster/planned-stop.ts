@@ -40,15 +40,21 @@ export function isResuming(observation: Observation): boolean {
   return recorded.quorumLostAt === undefined && (statefulSet?.replicas === 0 || hasJustResumed(observation));
 }
 
+/** Checks whether a rollout has restarted the pod, which is still within its time to start. */
+export function isRestarting(observation: Observation, name: string): boolean {
+  const { operation } = observation.recorded;
+  if (operation?.type !== "Rollout" || operation.phase !== "DeletePod" || operation.target !== name) return false;
+  const pod = observation.pods.find((candidate) => candidate.name === name);
+  return stalledForMs(observation, operation.startedMs, [pod]) < RESTART_LIMIT_MS;
+}
+
 function plannedRestart(observation: Observation): PlannedStop | undefined {
   const { pods } = observation;
   const { operation } = observation.recorded;
-  if (operation?.type !== "Rollout" || operation.phase !== "DeletePod") return undefined;
+  if (!operation || !isRestarting(observation, operation.target)) return undefined;
   const size = memberReplicas(observation) ?? 0;
   const others = pods.filter(({ name, process }) => name !== operation.target && "healthy" in process);
   if (size > 2 || others.length < size - 1) return undefined;
-  const restarted = pods.find(({ name }) => name === operation.target);
-  if (stalledForMs(observation, operation.startedMs, [restarted]) >= RESTART_LIMIT_MS) return undefined;
   const message = `${operation.target} is restarting, and a cluster of fewer than three members has no quorum meanwhile`;
   return { reason: "RolloutInProgress", message };
 }

@@ -1,6 +1,6 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
-import { clusterProgress, type Progress } from "../follow.ts";
+import { clusterProgress, heldUp, labeled, type Progress } from "../follow.ts";
 import { joinProgress } from "../standby/join-progress.ts";
 
 /** Follows a standby until it has joined. Its first wait is for the primary's rollout, so that is shown instead. */
@@ -19,10 +19,7 @@ export function switchoverReadiness(primary: EtcdCluster, standby: EtcdCluster):
   // The primary's is absent or Unknown if one of the sites runs an earlier release.
   const obstacle = own?.status === "True" && other?.status === "False" ? other : own;
   if (obstacle?.status !== "True")
-    return {
-      state: "Running",
-      message: `a switchover is not possible yet: ${obstacle?.message ?? "the roles are changing"}`,
-    };
+    return heldUp(`a switchover is not possible yet: ${obstacle?.message ?? "the roles are changing"}`);
   const message = `${standby.metadata.name} is the standby of ${primary.metadata.name}, and a switchover is possible`;
   return { state: "Done", message };
 }
@@ -34,9 +31,9 @@ function busy(cluster: EtcdCluster): Progress | undefined {
   if (status?.observedGeneration !== metadata.generation || isTrue(status?.conditions, "Progressing") || isRefused)
     return named(cluster, clusterProgress(cluster, [], undefined));
   if (policy?.reason !== "PolicyPending") return undefined;
-  return named(cluster, { state: "Running", message: policy.message });
+  return named(cluster, heldUp(policy.message));
 }
 
 function named({ metadata }: EtcdCluster, progress: Progress): Progress {
-  return { ...progress, message: `${metadata.name}: ${progress.message}` };
+  return labeled(metadata.name, progress);
 }

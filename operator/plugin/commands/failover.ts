@@ -22,7 +22,7 @@ import {
   type OldSite,
 } from "../standby/failover-advice.ts";
 import { failoverWarning } from "../standby/failover-warning.ts";
-import { fence, markReplaced } from "../standby/fence.ts";
+import { fence, markFenced, markReplaced } from "../standby/fence.ts";
 import { openPartner, readPartner, type Site } from "../standby/partner-site.ts";
 import { readAccess, type SiteAccess } from "../standby/read-access.ts";
 import { lateRevocations, recordRevocations, revocationPlan } from "../standby/revocations.ts";
@@ -82,7 +82,7 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   if (flags.dryRun && isRefused) return;
   if (!flags.dryRun && !flags.yes) await confirm(session);
   const fenced = typeof old === "string" || flags.dryRun ? undefined : old;
-  if (fenced) await fence(fenced);
+  const hasStopped = fenced !== undefined && (await fence(fenced));
   try {
     const current = await awaitOutage(site, flags, ["SurvivorFound"]);
     const change = recoveryChange(session, current, chooseSurvivor(current, flags.member), store);
@@ -91,7 +91,7 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
       const last = await readOldAccess(fenced, flags);
       await recordRevocations({ session, cluster: current }, typeof last === "string" ? access : last);
     }
-    await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced) : change);
+    await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced, hasStopped) : change);
   } catch (error) {
     if (fenced) session.printNote(await liftAdvice(site, fenced, flags));
     throw error;
@@ -105,7 +105,7 @@ async function readOldAccess(old: OldSite, { keepLogins }: Flags): Promise<SiteA
 }
 
 /** Marks the old site as soon as it has a successor. The new primary may take much longer to reach its size. */
-function markingReplaced(change: Change, { session, cluster }: Site, old: Site): Change {
+function markingReplaced(change: Change, { session, cluster }: Site, old: Site, hasStopped: boolean): Change {
   let isMarked = false;
   const progress = async (): Promise<Progress> => {
     const result = await change.progress();
@@ -115,6 +115,7 @@ function markingReplaced(change: Change, { session, cluster }: Site, old: Site):
     if (followsPartner(current) || clusterID === undefined || clusterID === cluster.status?.clusterID) return result;
     isMarked = true;
     await markReplaced(old, clusterID);
+    if (hasStopped) await markFenced({ session, cluster }, old);
     return result;
   };
   return { ...change, progress };
@@ -136,7 +137,7 @@ async function fenceAfterwards(site: Site, old: OldSite, flags: Flags): Promise<
   session.printNote(`${name} has failed over.\n${fencePlan(site, old, flags)}`);
   if (flags.dryRun) return;
   if (!flags.yes) await confirm(session);
-  await fence(old);
+  if (await fence(old)) await markFenced(site, old);
   if (cluster.status.clusterID !== undefined) await markReplaced(old, cluster.status.clusterID);
   for (const line of await lateRevocations(site, await readOldAccess(old, flags))) session.printNote(line);
   printNext(site, old, flags);

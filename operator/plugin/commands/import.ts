@@ -10,10 +10,11 @@ import { addChangeFlags, makeChange, timestampedName, type ChangeFlags } from ".
 import { chooseStore } from "../choose-store.ts";
 import type { Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
+import { restoreProgress } from "../restore-progress.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { backupProgress } from "./backup.ts";
-import { NO_BUMP_HELP, RESTORE_NAME_MAX, restoreProgress } from "./restore.ts";
+import { NO_BUMP_HELP, RESTORE_NAME_MAX } from "./restore.ts";
 
 const SOURCE_SUFFIX = "-source";
 const TLS_FLAGS_ADVICE =
@@ -161,7 +162,8 @@ async function importCluster(session: Session, name: string, flags: Flags): Prom
       if (backupState.state === "Failed" && failure?.reason === "CertificateRefused")
         return { state: "Failed", message: `${backupState.message}. ${TLS_FLAGS_ADVICE}` };
       if (backupState.state !== "Done") return backupState;
-      const restoreState = restoreProgress(await session.client.get(restoreKind, restoreKey));
+      const cluster = await session.client.find(clusterKind, session.key(name));
+      const restoreState = restoreProgress(await session.client.get(restoreKind, restoreKey), cluster);
       return restoreState.state === "Done"
         ? { state: "Done", message: `${restoreState.message}\n${describeLaterWrites(currentBackup)}` }
         : restoreState;

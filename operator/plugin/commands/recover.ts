@@ -93,8 +93,9 @@ function describeChoice({ member, insteadOf }: Flags): string {
 }
 
 async function withAdvice(session: Session, name: string, change: Change, { member }: Flags): Promise<Progress> {
-  const { state, message } = await change.progress();
-  if (state === "Running") return { state, message };
+  const progress = await change.progress();
+  const { state, message } = progress;
+  if (state === "Running") return progress;
   const cluster = await session.cluster(name);
   if (state === "Done") printAftermath(session, cluster);
   const needsAdvice = member !== undefined && isBlocked(cluster.status);

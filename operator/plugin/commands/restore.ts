@@ -12,12 +12,13 @@ import { API_VERSION } from "../../types/kind.ts";
 import { finalBackupName } from "../../types/names.ts";
 import { addChangeFlags, makeChange, timestampedName, type ChangeFlags, type Write } from "../change.ts";
 import { chooseStore } from "../choose-store.ts";
-import { WAITING_FOR_OPERATOR, requireActive, type Progress } from "../follow.ts";
+import { requireActive, type Progress } from "../follow.ts";
 import { relativeTime } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { parsePoint, describePoint, type PointInTime } from "../point-in-time.ts";
 import { portableSettings } from "../portable-settings.ts";
 import { printAftermath, standbyConsequence, wayBack } from "../replaced-data.ts";
+import { restoreProgress } from "../restore-progress.ts";
 import { restoreTemplate } from "../restore-template.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
@@ -136,14 +137,16 @@ async function replacedDataField(session: Session, name: string, flags: Flags): 
 
 /** Returns the progress of an EtcdRestore. Its last message names the flags that help, or the way back. */
 async function withAdvice(session: Session, current: EtcdRestore): Promise<Progress> {
-  const { state, message } = restoreProgress(current);
   const { spec, status } = current;
+  const cluster = await session.client.find(clusterKind, session.key(spec.clusterName));
+  const progress = restoreProgress(current, cluster);
+  const { state, message } = progress;
   if (state === "Failed" && findCondition(status?.conditions, "Failed")?.reason === "ReplacedDataNotSaved")
     return { state, message: `${message}. ${NOT_SAVED_ADVICE}` };
   if (state === "Failed" && (await hasSearchFailed(session, current)))
     return { state, message: `${message}. ${SOURCE_FLAGS_ADVICE}` };
-  if (state !== "Done" || !spec.inPlace) return { state, message };
-  printAftermath(session, await session.cluster(spec.clusterName));
+  if (state !== "Done" || !spec.inPlace || !cluster) return progress;
+  printAftermath(session, cluster);
   const saved = status?.replacedData;
   return { state, message: saved ? `${message}\n${wayBack(session, spec.clusterName, saved)}` : message };
 }
@@ -304,14 +307,4 @@ function describeReplacement(
     ? backupDescription
     : `the store's newest backup. The newest one known here is ${backupDescription}`;
   return `This replaces the data of ${name} with ${source}. ${difference} ${outage}`;
-}
-
-/** Returns the progress of an EtcdRestore. */
-export function restoreProgress({ spec, status = {} }: EtcdRestore): Progress {
-  const { phase, message = "", restoredRevision } = status;
-  if (phase === undefined) return { state: "Running", message: WAITING_FOR_OPERATOR };
-  if (phase === "Failed") return { state: "Failed", message: `the restore failed: ${message}` };
-  if (phase !== "Completed") return { state: "Running", message: `${phase}: ${message}` };
-  const from = restoredRevision === undefined ? "" : `, from revision ${String(restoredRevision)} on`;
-  return { state: "Done", message: `${spec.clusterName} is restored${from}` };
 }

@@ -17,7 +17,8 @@ import { LABELS, MEMBER_CONTAINER } from "../../types/names.ts";
 import { readPodLog } from "../members/pod-log.ts";
 import { serialize } from "../output.ts";
 import type { MemberPod, Session } from "../session.ts";
-import { clusterSummary, type StatusInputs } from "../status/cluster-summary.ts";
+import { clusterSummary } from "../status/cluster-summary.ts";
+import type { StatusInputs } from "../status/problems.ts";
 import { statusText } from "../status/status-text.ts";
 import { redactedLog, redactedMetrics, redactedObject, redactedText } from "./redact.ts";
 
@@ -47,8 +48,9 @@ export async function reportFiles(session: Session, inputs: StatusInputs): Promi
   const cluster = redactedObject(inputs.cluster) as EtcdCluster;
   // The summary may break a message into lines, so its inputs are redacted first.
   const schedules = inputs.schedules?.map(redactedObject) as StatusInputs["schedules"];
+  const restores = inputs.restores?.map(redactedObject) as StatusInputs["restores"];
   const summary = redactedText(
-    statusText(clusterSummary({ ...inputs, cluster, schedules }), inputs.nowMs, (_style, text) => text),
+    statusText(clusterSummary({ ...inputs, cluster, schedules, restores }), inputs.nowMs, (_style, text) => text),
   );
   files.set("status.txt", `kubectl-kvorum ${OPERATOR_VERSION}, ${new Date(inputs.nowMs).toISOString()}\n\n${summary}`);
   for (const [pod, metrics] of inputs.scrapes.texts) files.set(`metrics/${pod}.txt`, redactedMetrics(metrics));

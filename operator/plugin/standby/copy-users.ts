@@ -160,7 +160,7 @@ async function copyPassword(
     return { state: "Done", message: `etcduser/${name} matches the primary's` };
   const getsNoSecret = isAuthDisabled && ready?.reason === "AuthDisabled" && stored === undefined;
   const state = getsNoSecret || FAILURE_REASONS.has(ready?.reason ?? "") ? "Failed" : "Running";
-  return { state, message: `EtcdUser ${name}: ${ready?.message ?? WAITING_FOR_OPERATOR}` };
+  return { state, message: `EtcdUser ${name}: ${ready?.message ?? WAITING_FOR_OPERATOR.message}` };
 }
 
 /** Returns the encoded password. A Secret of the same name that has another owner does not count. */

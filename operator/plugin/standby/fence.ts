@@ -14,10 +14,10 @@ const PAUSE_WAIT_MS = 15_000;
 /** How long the pods get to stop. A pod on a dead node never does. */
 const STOP_WAIT_MS = 60_000;
 
-/** Pauses a site, and stops its members. */
-export async function fence(site: Site): Promise<void> {
+/** Pauses a site, and stops its members. Returns whether all of them have stopped. */
+export async function fence(site: Site): Promise<boolean> {
   try {
-    await pauseAndStop(site);
+    return await pauseAndStop(site);
   } catch (error) {
     const remedy = "repeat the command, or fence it by hand, as in docs/operator/failover.md";
     const undo = "To keep that site instead, check that its spec.paused is not set";
@@ -26,7 +26,7 @@ export async function fence(site: Site): Promise<void> {
   }
 }
 
-async function pauseAndStop({ session, cluster }: Site): Promise<void> {
+async function pauseAndStop({ session, cluster }: Site): Promise<boolean> {
   const { name } = cluster.metadata;
   await session.client.mergePatch(clusterKind, session.key(name), { spec: { paused: true } });
   await waitAtMost(session, PAUSE_WAIT_MS, async () => {
@@ -47,6 +47,13 @@ async function pauseAndStop({ session, cluster }: Site): Promise<void> {
   const pods = await remainingPods();
   const warning = `warning: ${pods} did not stop, and may still serve: keep their nodes off or isolated`;
   session.printNote(pods === "" ? `${name} is fenced` : warning);
+  return pods === "";
+}
+
+/** Records on a new primary that the old one is fenced, which `status` cannot see from there. */
+export async function markFenced({ session, cluster }: Site, old: Site): Promise<void> {
+  const patch = { metadata: { annotations: { [ANNOTATIONS.fenced]: old.cluster.status?.clusterID } } };
+  await session.client.mergePatch(clusterKind, session.key(cluster.metadata.name), patch);
 }
 
 /** Records the successor on a site's claims. Its own operator can do that only once it sees the successor. */

@@ -12,7 +12,7 @@ import { isUnreadableReason } from "../../types/jobs/job-error-code.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { claimName, LABELS, ordinalOfClaim, ordinalOfPod, podName } from "../../types/names.ts";
 import { backupProgress } from "../commands/backup.ts";
-import { follow, reread } from "../follow.ts";
+import { follow, labeled, reread } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { SavedData } from "../replaced-data.ts";
 import { fence } from "./fence.ts";
@@ -122,7 +122,8 @@ async function backUp(saving: Saving, ordinal: number, source: "Member" | "Volum
   const subject = fromVolume ? claimName(name, ordinal) : member;
   const poll = async () => {
     backup = await reread(session, backupKind, backup);
-    const { state, message } = backupProgress(backup);
+    const progress = backupProgress(backup);
+    const { state, message } = progress;
     const reason = findCondition(backup.status?.conditions, "Failed")?.reason;
     // A backup waits for a member that has stopped running.
     const waitsFor = findCondition(backup.status?.conditions, "Complete")?.reason;
@@ -133,7 +134,7 @@ async function backUp(saving: Saving, ordinal: number, source: "Member" | "Volum
     const advice = isUnreadableReason(reason)
       ? `. To give up only this volume, run "kubectl delete pvc ${subject}"`
       : "";
-    return { state, message: `EtcdBackup ${metadata.name} of ${subject}: ${message}${advice}` };
+    return labeled(`EtcdBackup ${metadata.name} of ${subject}`, { ...progress, message: message + advice });
   };
   try {
     session.printNote(await follow(session, poll, timeoutMs));

@@ -1,14 +1,6 @@
-import { serviceKind } from "../../kube/kinds.ts";
-import { userKind } from "../../kube/kvorum-kinds.ts";
-import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import { followsPartner } from "../../types/cluster/partner-state.ts";
-import { findCondition } from "../../types/condition.ts";
-import type { EtcdUser } from "../../types/user/etcd-user.ts";
-import type { Session } from "../session.ts";
-import type { Problem } from "../status/problems.ts";
-import { ignoreForbidden } from "../status/stale-status.ts";
+import { editCluster, inOtherSite, inPrimary, type Target } from "../status/next-command.ts";
+import type { Problem } from "../status/problem.ts";
 import {
-  LINK_LABEL,
   linkedPods,
   linkHosts,
   linkServiceName,
@@ -17,62 +9,54 @@ import {
   type StoredService,
 } from "./link-service.ts";
 
+type Gap = Omit<Problem, "severity">;
+
 /** Lists the steps of the standby's page that a site with a partner still lacks. */
-export async function setupProblems(session: Session, cluster: EtcdCluster): Promise<readonly Problem[]> {
-  if (!cluster.spec.partner) return [];
-  const [services = [], users = []] = await Promise.all([
-    session.list(serviceKind, { [LINK_LABEL]: cluster.metadata.name }).catch(ignoreForbidden),
-    session.list(userKind).catch(ignoreForbidden),
-  ]);
-  return [
-    ...firstContactProblems(cluster),
-    ...linkProblems(cluster, services),
-    ...exposureProblems(cluster, services),
-    ...userProblems(cluster, users),
-  ];
+export function setupProblems(target: Target, links: readonly StoredService[]): readonly Problem[] {
+  if (!target.cluster.spec.partner) return [];
+  const gaps = [...firstContactGaps(target), ...linkGaps(target, links), ...exposureGaps(target, links)];
+  return gaps.map((gap) => ({ severity: "Warning", ...gap }));
 }
 
 /** These settings are optional, so they count as missing only until the sites have been in sync once. */
-function firstContactProblems({ spec: { partner, access }, status }: EtcdCluster): readonly Problem[] {
-  if (!partner || status?.partner?.lastSyncTime !== undefined) return [];
+function firstContactGaps(target: Target): readonly Gap[] {
+  const {
+    spec: { partner, access },
+    status,
+  } = target.cluster;
+  if (!partner || status?.partner?.lastSyncTime !== undefined || status?.lastFailover) return [];
   const noHosts = {
     reason: "NoPartnerHosts",
     message: `spec.partner.hosts is not set, so ${partner.name}'s pods must resolve under their own Service's name`,
-    remedy: `Set it to the output of "kubectl kvorum link ${partner.name}" in the other site.`,
+    remedy: "Set it to the output of the next command.",
+    command: inOtherSite(target, "link"),
   };
   const noPeers = {
     reason: "NoPartnerPeers",
     message: "spec.partner.peers is empty, so the NetworkPolicy blocks the other site",
     remedy: "List the addresses from which its connections arrive, or remove the field to admit all.",
+    command: editCluster(target),
   };
   const isBlocked = partner.peers?.length === 0 && status?.restricted === true && access?.networkPolicy !== "None";
   return [...(partner.hosts ? [] : [noHosts]), ...(isBlocked ? [noPeers] : [])];
 }
 
-function linkProblems(cluster: EtcdCluster, services: readonly StoredService[]): readonly Problem[] {
-  const { metadata } = cluster;
-  const missing = linkHosts(metadata.name, linkedPods(cluster), services).flatMap((host, ordinal) =>
-    host === undefined ? [linkServiceName(metadata.name, ordinal)] : [],
+function linkGaps(target: Target, services: readonly StoredService[]): readonly Gap[] {
+  const { cluster } = target;
+  const { name } = cluster.metadata;
+  const missing = linkHosts(name, linkedPods(cluster), services).flatMap((host, ordinal) =>
+    host === undefined ? [linkServiceName(name, ordinal)] : [],
   );
   // Without any such Service, the sites are connected in another way.
   if (services.length === 0 || missing.length === 0) return [];
-  const remedy = `Run "kubectl kvorum add-standby" for the primary. It creates them, and gives their hosts to the other site.`;
-  return [{ reason: "LinkMissing", message: `there is no load balancer for ${missing.join(", ")}`, remedy }];
+  const message = `there is no load balancer for ${missing.join(", ")}`;
+  const remedy = "The next command creates them, and gives their hosts to the other site.";
+  return [{ reason: "LinkMissing", message, remedy, command: inPrimary(target, "add-standby") }];
 }
 
-function exposureProblems({ spec }: EtcdCluster, services: readonly StoredService[]): readonly Problem[] {
-  const isNarrowed = spec.partner?.peers !== undefined && spec.access?.networkPolicy !== "None";
-  const message = isNarrowed ? undefined : publicLinks(services);
-  return message === undefined ? [] : [{ reason: "LinkPublic", message, remedy: PUBLIC_LINK_REMEDY }];
-}
-
-function userProblems(cluster: EtcdCluster, users: readonly EtcdUser[]): readonly Problem[] {
-  const own = users.filter(({ spec }) => spec.clusterRef.name === cluster.metadata.name);
-  const differing = own.filter(
-    ({ status }) => findCondition(status?.conditions, "Ready")?.reason === "DiffersFromPrimary",
-  );
-  if (!followsPartner(cluster) || differing.length === 0) return [];
-  const names = differing.map(({ metadata }) => metadata.name).join(", ");
-  const remedy = `Run "kubectl kvorum copy-users ${String(cluster.spec.partner?.name)}" in the primary's site.`;
-  return [{ reason: "DiffersFromPrimary", message: `these EtcdUsers differ from the primary's: ${names}`, remedy }];
+function exposureGaps(target: Target, services: readonly StoredService[]): readonly Gap[] {
+  const { partner, access } = target.cluster.spec;
+  const message = partner?.peers !== undefined && access?.networkPolicy !== "None" ? undefined : publicLinks(services);
+  if (message === undefined) return [];
+  return [{ reason: "LinkPublic", message, remedy: PUBLIC_LINK_REMEDY, command: editCluster(target) }];
 }

@@ -2,23 +2,12 @@ import { containerCommands } from "../../resources/pod/container-commands.ts";
 import { quotaFromCommand } from "../../resources/pod/server-arguments.ts";
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { findCondition, type Condition } from "../../types/condition.ts";
-import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdClusterStatus, MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import { isTakingOver } from "../../types/cluster-spec/takeover-schema.ts";
 import { metricValue } from "../members/member-metrics.ts";
 import { currentHealth, type CurrentHealth } from "./current-health.ts";
-import { memoryKills } from "./memory-kills.ts";
-import { findProblems, type Problem } from "./problems.ts";
-import { staleStatus, type StatusEvidence } from "./stale-status.ts";
-
-/** The objects and metrics that the `status` command has read. */
-export interface StatusInputs extends StatusEvidence {
-  /** The cluster's schedules. Undefined if the user may not list them. */
-  readonly schedules: readonly EtcdBackupSchedule[] | undefined;
-  /** What the connection to the partner still lacks. */
-  readonly setupProblems?: readonly Problem[];
-  readonly nowMs: number;
-}
+import type { Problem, Severity } from "./problem.ts";
+import { findProblems, type StatusInputs } from "./problems.ts";
 
 /** The summary of one member. An unknown value is undefined. */
 export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "healthy"> {
@@ -42,6 +31,9 @@ export interface MemberSummary extends Pick<MemberStatus, "name" | "phase" | "he
 export interface ClusterSummary {
   readonly name: string;
   readonly namespace: string;
+  /** The severity of the worst problem. Without one, the cluster is Ready, or the operator is Changing it. */
+  readonly state: Severity | "Ready" | "Changing";
+  /** Whether the condition Ready is True. Such a cluster can still have problems. */
   readonly ready: boolean;
   /** Whether the cluster's status is stale. The members' health then comes from their pods and metrics alone. */
   readonly stale: boolean;
@@ -68,6 +60,7 @@ export interface ClusterSummary {
   /** The PolicyApplied condition. Undefined if the cluster has no limits and no audit rules. */
   readonly policy: Pick<Condition, "status" | "reason" | "message"> | undefined;
   readonly members: readonly MemberSummary[];
+  /** The worst comes first. */
   readonly problems: readonly Problem[];
   readonly risks: NonNullable<EtcdClusterStatus["risks"]>;
   /** The reasons why some values come from the cluster's status instead of from the members. */
@@ -80,7 +73,8 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
   const ready = findCondition(status.conditions, "Ready");
   const policy = findCondition(status.conditions, "PolicyApplied");
   const nextBackups = inputs.schedules?.flatMap((schedule) => schedule.status?.nextScheduleTime ?? []);
-  const stale = staleStatus(inputs);
+  const problems = findProblems(inputs);
+  const stale = problems.find(({ reason }) => reason === "StatusStale");
   const members = memberRows(inputs, stale !== undefined).map((member) =>
     memberSummary(inputs, member, stale !== undefined),
   );
@@ -91,6 +85,7 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
   return {
     name: metadata.name,
     namespace: metadata.namespace,
+    state: problems[0]?.severity ?? (ready?.status === "True" ? "Ready" : "Changing"),
     ready: ready?.status === "True" && !stale,
     stale: stale !== undefined,
     reason: (stale ?? ready)?.reason ?? "Unknown",
@@ -114,11 +109,7 @@ export function clusterSummary(inputs: StatusInputs): ClusterSummary {
     archive: inputs.schedules?.find((schedule) => schedule.status?.archive)?.status?.archive,
     policy: policy && { status: policy.status, reason: policy.reason, message: policy.message },
     members,
-    problems: [
-      ...findProblems(inputs.cluster, inputs.schedules, inputs.nowMs, stale),
-      ...memoryKills(inputs.pods ?? [], inputs.nowMs),
-      ...(inputs.setupProblems ?? []),
-    ],
+    problems,
     risks: status.risks ?? [],
     warnings: inputs.scrapes.failures,
   };

@@ -6,11 +6,11 @@ import type { Scrapes } from "../members/member-metrics.ts";
 import type { MemberPod, Session } from "../session.ts";
 import { currentHealth, isPodReady } from "./current-health.ts";
 import { expiredLease, type OperatorLease } from "./expired-lease.ts";
-import type { Problem } from "./problems.ts";
+import { findOperator, type Target } from "./next-command.ts";
+import type { Problem } from "./problem.ts";
 
 /** A cluster, and the current facts with which its status is compared. */
-export interface StatusEvidence {
-  readonly cluster: EtcdCluster;
+export interface StatusEvidence extends Target {
   /** Undefined if the user may not list pods. */
   readonly pods: readonly MemberPod[] | undefined;
   readonly scrapes: Scrapes;
@@ -33,7 +33,8 @@ export function staleStatus(evidence: StatusEvidence): Problem | undefined {
   if (causes.length === 0) return undefined;
   const check = `that the operator is running and watches the namespace ${cluster.metadata.namespace}`;
   const remedy = `${lease ? "Check" : "If this lasts, check"} ${check}.`;
-  return { reason: "StatusStale", message: `the status is stale: ${causes.join("; ")}`, remedy };
+  const message = `the status is stale: ${causes.join("; ")}`;
+  return { severity: "Unknown", reason: "StatusStale", message, remedy, command: findOperator(evidence) };
 }
 
 /**

@@ -2,28 +2,35 @@ import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { memberProgressText } from "../../types/cluster/member-progress.ts";
 import type { ParentCluster } from "../../types/cluster/seeding-schema.ts";
 import { formatBytes } from "../../types/format-bytes.ts";
-import { relativeTime, formatTable } from "../output.ts";
+import { relativeTime, formatTable, printable } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";
+import type { Problem } from "./problem.ts";
 
 /** Adds a color or a style to text, if the terminal supports it. */
 export type Colorize = (style: "bold" | "green" | "red" | "yellow", text: string) => string;
 
 const UNKNOWN = "-";
+const COLORS = {
+  Critical: "red",
+  Unknown: "red",
+  Degraded: "yellow",
+  Warning: "yellow",
+  Changing: "bold",
+  Ready: "green",
+} as const;
 
 /** Renders a summary as text for the terminal. */
 export function statusText(summary: ClusterSummary, nowMs: number, colorize: Colorize): string {
   const heading = ["MEMBER", "ROLE", "HEALTH", "LAG", "KEYS", "SIZE", "IN USE", "NODE"];
   const members = summary.members.map((member) => memberRow(member, summary.stale, colorize));
-  const problems = summary.problems.map(({ reason, message, remedy }) => {
-    return `${colorize("yellow", reason)}: ${message}\n${remedy === undefined ? "" : `  ${remedy}\n`}`;
-  });
+  const problems = formatTable(summary.problems.map((problem) => problemRow(problem, colorize)));
   const warnings = summary.warnings.map((warning) => `Some figures may be a minute old: ${warning}\n`);
   const risks = summary.risks.map(({ reason, message }) => `${reason}: ${message}\n`);
   const isUnconfirmed = summary.members.some(({ current }) => current === undefined);
   return [
     formatTable(overview(summary, nowMs, colorize)),
     members.length > 0 ? formatTable([heading, ...members]) : "",
-    problems.length > 0 ? `${colorize("bold", "Needs attention")}\n${problems.join("")}` : "Nothing needs attention.\n",
+    problems === "" ? "Nothing needs attention.\n" : `${colorize("bold", "Needs attention")}\n${problems}`,
     risks.length > 0 ? `${colorize("bold", "Before production")}\n${risks.join("")}` : "",
     isUnconfirmed
       ? "The health is as the operator last recorded it, because you may not list pods.\n"
@@ -33,14 +40,34 @@ export function statusText(summary: ClusterSummary, nowMs: number, colorize: Col
     .join("\n");
 }
 
+/** A message may quote a log or a key, so it can have line breaks and control characters. */
+function oneLine(text: string): string {
+  return printable(Buffer.from(text.replaceAll(/\n\s*/g, " ")));
+}
+
+function problemRow({ severity, reason, message, remedy, command }: Problem, colorize: Colorize): readonly string[] {
+  const sentences = [message.endsWith(".") ? message : `${message}.`, ...(remedy === undefined ? [] : [remedy])];
+  return [
+    colorize(COLORS[severity], severity),
+    `${colorize("bold", reason)}: ${oneLine(sentences.join(" "))} Next: ${oneLine(command)}`,
+  ];
+}
+
+/** Names the worst problem. Without one, it says what the operator is doing. */
+function headline(
+  { state, problems: [worst, ...others], reason, message }: ClusterSummary,
+  colorize: Colorize,
+): string {
+  const label = colorize(COLORS[state], state);
+  if (worst) return `${label} (${worst.reason})${others.length > 0 ? `, and ${String(others.length)} more` : ""}`;
+  return reason === "ClusterAvailable" ? label : `${label} (${reason}: ${oneLine(message)})`;
+}
+
 function overview(summary: ClusterSummary, nowMs: number, colorize: Colorize): readonly (readonly string[])[] {
-  const { namespace, name, ready, reason, message, version, etcdVersion } = summary;
-  const isExplained = summary.problems.some((problem) => problem.reason === reason);
-  const isUnknown = summary.stale || reason === "MembersUnreachable";
-  const state = ready ? colorize("green", "Ready") : colorize("red", isUnknown ? "Unknown" : "Not ready");
+  const { namespace, name, version, etcdVersion } = summary;
   return [
     ["Cluster:", colorize("bold", `${namespace}/${name}`)],
-    ["Status:", reason === "ClusterAvailable" ? state : `${state} (${isExplained ? reason : `${reason}: ${message}`})`],
+    ["Status:", headline(summary, colorize)],
     ...descentRows(summary),
     ...partnerRows(summary, nowMs),
     ["Members:", membersText(summary)],
@@ -125,7 +152,8 @@ function tlsText({ tls, authentication }: ClusterSummary, nowMs: number): string
 function policyRows({ policy, problems }: ClusterSummary): readonly (readonly string[])[] {
   if (!policy) return [];
   const isExplained = problems.some(({ reason }) => reason === policy.reason);
-  return [["Policy:", isExplained ? `not applied (${policy.reason})` : policy.message]];
+  const state = policy.status === "True" ? "applied" : "not applied";
+  return [["Policy:", isExplained ? `${state} (${policy.reason})` : policy.message]];
 }
 
 function backupText({ lastBackup, nextBackupAt }: ClusterSummary, nowMs: number): string {

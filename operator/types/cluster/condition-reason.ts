@@ -78,6 +78,7 @@ export const CLUSTER_REASONS = {
   FinalBackupFailed: "the final backup failed, so the PVCs are kept",
   AllMembersHealthy: "every member is healthy",
   MemberUnhealthy: "a member does not respond, or reports errors",
+  PodPending: "a member's pod fits on no node, or gets no volume; only status.members has this reason",
   MembersUnreachable: "the operator cannot reach members, and nothing shows that they have failed",
   MemberImpaired: "a member is cut off or its disk has stalled, so it sends its clients to the others",
   DataDamaged: "a member has found damage in its data",

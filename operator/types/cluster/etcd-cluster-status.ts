@@ -168,6 +168,9 @@ const MEMBER = {
     },
     raftTerm: int64("The member's Raft term."),
     raftIndex: int64("The index of the last committed entry in the member's Raft log."),
+    reason: text(
+      "Why the member is not healthy, as a condition's reason. Absent while it only joins, leaves or lacks a quorum.",
+    ),
     message: text("Why the member is unhealthy, or what it is waiting for."),
     lastTransitionTime: time("When the phase last changed."),
   },

@@ -43,11 +43,14 @@ export function parseJobProgress(text = ""): JobProgress | undefined {
 
 /** Appends a Job's progress to a message, as in `…; uploading: 1 GiB of 4 GiB (25%)`. */
 export function withProgress(message: string, progress: JobProgress | undefined): string {
-  if (!progress) return message;
-  const { step, doneBytes, totalBytes } = progress;
-  if (step === "Preparing") return `${message}; the member is preparing the snapshot`;
+  return progress ? `${message}; ${jobProgressText(progress)}` : message;
+}
+
+/** Returns a text such as `uploading: 1 GiB of 4 GiB (25%)`. */
+export function jobProgressText({ step, doneBytes, totalBytes }: JobProgress): string {
+  if (step === "Preparing") return "the member is preparing the snapshot";
   const share = totalBytes
     ? `of ${formatBytes(totalBytes)} (${String(Math.floor((100 * doneBytes) / totalBytes))}%)`
     : "processed";
-  return `${message}; ${step.toLowerCase()}: ${formatBytes(doneBytes)} ${share}`;
+  return `${step.toLowerCase()}: ${formatBytes(doneBytes)} ${share}`;
 }

@@ -19,7 +19,7 @@ export const scenario: Scenario = {
     const manifest = parse((await runPlugin(test, ["restore", "x", "--dry-run"])).stdout);
     test.check(manifest.spec.template.storage.size === "1Gi", "a dry run prints the original's settings");
     const readValue = async (name) => (await etcdctlAsRoot(test, name, "get", "k", "--print-value-only")).stdout.trim();
-    await checkPluginSucceeds(test, ["restore", "x"], /x-restored is restored/);
+    await checkRestore(test, [], /x-restored is restored/);
     test.check((await readValue("x-restored")) === "backed up", "the new cluster has the backup's data");
     await undoFromOtherCluster(test);
     await test.kubectl("delete", "etcdcluster", "x-restored");
@@ -30,8 +30,12 @@ export const scenario: Scenario = {
       const areLostMembersWaiting = status?.members?.slice(0, 2).every(({ phase }) => phase === "Waiting") === true;
       return areLostMembersWaiting && findCondition(status?.conditions, "RecoveryPossible")?.status === "True";
     });
-    await checkPluginSucceeds(test, ["status", "x"], /run "kubectl kvorum recover x/);
-    await checkPluginSucceeds(test, ["recover", "x", "--yes"], /x is recovered/);
+    await checkPluginSucceeds(test, ["status", "x"], /Critical \(QuorumLost\)[^]*Next: kubectl kvorum recover x/);
+    const recovery = await runPlugin(test, ["recover", "x", "--yes"]);
+    test.check(
+      recovery.stdout.includes("x is recovered") && /s\] adding members$/m.test(recovery.stderr),
+      `kubectl kvorum recover x${recovery.text}`,
+    );
     test.check((await readValue("x")) === "newer", "the recovered cluster has the newest write");
 
     const refused = await runPlugin(test, ["restore", "x", "--in-place"], { input: "n\n" });
@@ -39,10 +43,31 @@ export const scenario: Scenario = {
       refused.code === 1 && (await readValue("x")) === "newer",
       `an in-place restore asks for confirmation${refused.text}`,
     );
-    await checkPluginSucceeds(test, ["restore", "x", "--in-place", "--yes"], /x is restored/);
+    await checkRestore(test, ["--in-place", "--yes"], /x is restored/);
     test.check((await readValue("x")) === "backed up", "the cluster has the backup's data");
+    await checkProblems(test, cluster);
   },
 };
+
+/** Checks that a restore prints each phase once, apart from the figures of a long one, and no error. */
+async function checkRestore(test, flags, expected) {
+  const { code, stdout, stderr, text } = await runPlugin(test, ["restore", "x", ...flags]);
+  const lines = [...stderr.matchAll(/^\[\d+s\] (.*)/gm)].map(([, line]) => line);
+  const isBrief = lines.every((line) => /^(Validating|Fetching|Seeding|Joining): [^(]*$/.test(line));
+  test.check(code === 0 && expected.test(stdout) && isBrief, `kubectl kvorum restore x ${flags.join(" ")}${text}`);
+}
+
+/** Gives the cluster a pod that fits on no node, and an autoGrow that its StorageClass cannot serve. */
+async function checkProblems(test, cluster) {
+  await cluster.waitUntilSettled(3);
+  await cluster.patch({ storage: { autoGrow: { limit: "2Gi" } }, resources: { requests: { cpu: "900" } } });
+  await cluster.waitFor("a pod is pending", ({ status }) =>
+    status?.members?.some(({ reason }) => reason === "PodPending"),
+  );
+  const lines =
+    /Degraded +PodPending: x-\d .{0,100}Insufficient cpu\).* Next: kubectl describe pod .*\nWarning +CannotAutoGrow/;
+  await checkPluginSucceeds(test, ["status", "x"], lines);
+}
 
 /**
  * Checks that an EtcdUser of `x` can copy a key from `x-restored` with the undo command. That cluster has a different

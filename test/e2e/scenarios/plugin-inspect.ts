@@ -48,7 +48,7 @@ export const scenario: Scenario = {
       await checkPluginSucceeds(
         test,
         ["status", "x"],
-        /MemberUnhealthy: x-2 .*\n +Follow docs\/runbooks\/member-unhealthy\.md/,
+        /Status: +Degraded [^]*MemberUnhealthy: x-2 .* Follow docs\/runbooks\/member-unhealthy\.md\. Next: kubectl /,
       );
     });
     await cluster.waitUntilSettled(3);

@@ -44,10 +44,12 @@ function unboundState({ spec, status }: StoredClaim, events: readonly StoredEven
   const [className, report] = [spec?.storageClassName, eventReport(events)];
   const hasSource = [spec?.volumeName, spec?.dataSource, spec?.dataSourceRef].some(Boolean);
   const details = { ...(className && { className }), ...(hasSource && { hasSource }), ...(report && { report }) };
-  const hasProvisioningFailed = reportedEvent(events)?.reason === "ProvisioningFailed";
-  return {
-    unbound: { phase: status?.phase ?? "", ...details, ...(hasProvisioningFailed && { hasProvisioningFailed }) },
+  const { reason } = reportedEvent(events) ?? {};
+  const cause = {
+    ...(reason === "ProvisioningFailed" && { hasProvisioningFailed: true }),
+    ...((reason === "WaitForFirstConsumer" || reason === "WaitForPodScheduled") && { isWaitingForPod: true }),
   };
+  return { unbound: { phase: status?.phase ?? "", ...details, ...cause } };
 }
 
 function observeExpansion(cluster: EtcdCluster, claim: StoredClaim, events: readonly StoredEvent[]): Expansion {

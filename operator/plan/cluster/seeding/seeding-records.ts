@@ -1,3 +1,4 @@
+import type { PartnerStatus } from "../../../types/cluster-spec/partner-schema.ts";
 import { must } from "../../../../server/base/assert.ts";
 import type { EndReplacement } from "../step.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
@@ -75,8 +76,14 @@ export function committedStatus(status: EtcdClusterStatus, clusterID: HexId, now
     ...(seeding && { lineage: { cause: seeding.cause, ...descent } }),
     ...(lastFailover && { lastFailover }),
     ...(restoring && { restoring, ...(seeding && { seeding }) }),
-    ...(partner && { partner: restoring ? { ...partner, role: "Primary" } : partner }),
+    ...(partner && { partner: restoring ? asPrimary(partner, seeding?.cause === "Failover") : partner }),
   };
+}
+
+/** After a failover, `lastSyncTime` is about this site's time as a standby. Its return shows that the partner has rejoined. */
+function asPrimary(partner: PartnerStatus, isFailover: boolean): PartnerStatus {
+  const { lastSyncTime: _time, lagRevisions: _lag, ...rest } = partner;
+  return { ...(isFailover ? rest : partner), role: "Primary" };
 }
 
 /** Returns the ancestors of the new data. If it continues data of unknown origin, they stay unknown. */

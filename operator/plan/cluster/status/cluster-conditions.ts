@@ -1,20 +1,17 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { ConditionUpdate } from "../../../types/condition.ts";
-import type { ClusterConditionType } from "../../../types/cluster/cluster-condition-types.ts";
+import { MEANWHILE, type ClusterConditionType } from "../../../types/cluster/cluster-condition-types.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, healthyPodsRequiringLogin } from "../login-required.ts";
 import { memberDamage } from "../member-damage.ts";
 import {
   unhealthyPodMessage,
-  faultsOf,
   isHealthy,
   isOutOfReach,
-  podAt,
   currentLeader,
   unhealthyMemberMessage,
   ordinalsWithoutPod,
 } from "../member-pod.ts";
-import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Process } from "../observation.ts";
 import { isResuming, plannedStop } from "../planned-stop.ts";
 import { hasQuorum, healthyVoters, voters } from "../quorum.ts";
@@ -24,6 +21,7 @@ import { hasNoSpaceAlarm } from "../space/member-space.ts";
 import { noSpaceText } from "../space/no-space-text.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { damageCondition, damagedMembersText } from "./damage-condition.ts";
+import { failureReason } from "./member-reason.ts";
 import { failingPods } from "./failing-pods.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { hasDiverged, partnerProblem } from "../partner/site-members.ts";
@@ -159,7 +157,7 @@ function progressing(observation: Observation, { step, reason, message }: Decisi
   const refusal = refusalSummary(observation, reason);
   if (refusal) {
     const isOnlyMessage = step.kind === "None" || reason === "ObjectRefused";
-    const fullMessage = isOnlyMessage ? refusal.message : `${refusal.message}; meanwhile: ${message}`;
+    const fullMessage = isOnlyMessage ? refusal.message : refusal.message + MEANWHILE + message;
     return { type: "Progressing", status: "False", reason: refusal.reason, message: fullMessage };
   }
   // Applying an object along the way does not mean that the cluster is making progress.
@@ -202,14 +200,6 @@ function degraded(observation: Observation, { reason, message }: Decision): Upda
   if (refusal) return { type, status: "True", ...refusal };
   const healthy = isActive && observation.members ? "all members are healthy" : "no pod reports a failure";
   return { type, status: "False", reason: "AllMembersHealthy", message: healthy };
-}
-
-/** Returns the most specific reason for which the members at these ordinals are unhealthy. */
-function failureReason(observation: Observation, ordinals: readonly number[]): ClusterReason {
-  const [onNode] = ordinals.flatMap((ordinal) => nodeProblem(observation, ordinal)?.reason ?? []);
-  const isImpaired = ordinals.some((ordinal) => faultsOf(podAt(observation, ordinal)).impairment !== undefined);
-  const isOnlySilence = ordinals.length > 0 && ordinals.every((ordinal) => isOutOfReach(podAt(observation, ordinal)));
-  return onNode ?? (isImpaired ? "MemberImpaired" : isOnlySilence ? "MembersUnreachable" : "MemberUnhealthy");
 }
 
 function refusalSummary(

@@ -18,6 +18,7 @@ import { nodeGoneSinceMs } from "../node-problem.ts";
 import { memberProgress } from "../member-progress.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
 import { memberPods } from "../storage/kept-copies.ts";
+import { memberReason } from "./member-reason.ts";
 import { unknownMemberId } from "../storage/volume-deletion.ts";
 
 /**
@@ -70,7 +71,7 @@ function buildRow(
     ...(progress && { progress }),
     ...faultFields(observation, ordinal),
     ...nodeFields(observation, ordinal),
-    ...(!healthy && { message: truncateMessage(unhealthyPodMessage(observation, ordinal)) }),
+    ...(!healthy && causeFields(observation, ordinal)),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
   };
 }
@@ -85,6 +86,11 @@ function lastKnownFields({ members, nowMs }: Observation, previousRow: MemberSta
     ...(lastContactTime !== undefined && { lastContactTime }),
     ...(!members && previousRow.revision !== undefined && { revision: previousRow.revision }),
   };
+}
+
+function causeFields(observation: Observation, ordinal: number): Pick<MemberStatus, "reason" | "message"> {
+  const reason = memberReason(observation, ordinal);
+  return { ...(reason && { reason }), message: truncateMessage(unhealthyPodMessage(observation, ordinal)) };
 }
 
 function faultFields(observation: Observation, ordinal: number): Pick<MemberStatus, "impairment" | "damage"> {

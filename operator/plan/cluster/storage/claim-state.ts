@@ -7,6 +7,8 @@ export interface UnboundClaim {
   readonly hasSource?: boolean;
   /** Whether the latest warning about the claim says that no volume could be provisioned. */
   readonly hasProvisioningFailed?: boolean;
+  /** Whether the claim's volume is provisioned only once its pod has a node. */
+  readonly isWaitingForPod?: boolean;
   /** The explanation from the claim's events. */
   readonly report?: string;
 }

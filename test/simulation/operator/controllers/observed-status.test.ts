@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { restoreProgress } from "../../../../operator/plugin/commands/restore.ts";
-import { findProblems } from "../../../../operator/plugin/status/problems.ts";
+import { restoreProgress } from "../../../../operator/plugin/restore-progress.ts";
 import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import { findCondition, timestamp } from "../../../../operator/types/condition.ts";
 import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { pluginProblems } from "./plugin-problems.ts";
 import { BAD_CLASS, CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
@@ -26,8 +26,7 @@ const conditionState = (type: string) => `${condition(type).status} ${condition(
 const requestedSize = () => simulation.objects.get("claims", "data-x-0").spec.resources.requests.storage;
 const eventNotes = (reason: string) =>
   simulation.objects.list("events").flatMap((event) => (event.reason === reason ? [event.note] : []));
-const problems = () =>
-  findProblems(simulation.cluster(), undefined, simulation.clock.nowMs).map(({ message }) => message);
+const problems = () => pluginProblems(simulation).map(({ message }) => message);
 
 function setClaimCondition(type: string, message: string): void {
   const conditions = [{ type, status: "True", message, lastTransitionTime: timestamp(simulation.clock.nowMs) }];

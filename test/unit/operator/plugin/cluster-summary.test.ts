@@ -10,6 +10,7 @@ const metrics = (hasLeader, isLeader) => `etcd_server_has_leader ${hasLeader}\ne
 /** Summarizes a cluster whose three pods are ready, and whose status says that x-0 leads three healthy members. */
 function summarize(texts, overrides = {}) {
   const status = {
+    observedGeneration: etcdCluster().metadata.generation,
     leader: "x-0",
     readyReplicas: 3,
     members: NAMES.map((name) => ({ name, role: role(name), phase: "Running", healthy: true })),
@@ -65,7 +66,7 @@ test.each([
     conditions: [condition("Ready", "Unknown"), condition("Available", "Unknown"), condition("Degraded", "True")],
   });
   expect(text(summary)).toMatch(new RegExp(`^Status: +Unknown \\(MembersUnreachable\\)\nMembers: +${expected}$`, "m"));
-  expect(text(summary)).toContain("cut off\n  Follow docs/runbooks/members-unreachable.md.");
+  expect(text(summary)).toContain("cut off. Follow docs/runbooks/members-unreachable.md.");
 });
 
 test.each([

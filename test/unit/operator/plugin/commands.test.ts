@@ -205,6 +205,25 @@ describe("status", () => {
     expect((await run("status x")).stdout).not.toContain("EvenSize");
   });
 
+  test.each([
+    [false, {}, ["CannotAutoGrow"]],
+    [true, {}, []],
+    [false, { renewal: "Automatic" }, []],
+    [false, { autoGrow: { limit: "3Gi" } }, []],
+  ])("with autoGrow, allowVolumeExpansion %s and %j, finds %j", async (allowVolumeExpansion, storage, expected) => {
+    objects.patch("clusters", "x", { spec: { storage: { autoGrow: { limit: "9Gi" }, ...storage } } });
+    const { uid, generation } = objects.get("clusters", "x").metadata;
+    objects.setStatus("clusters", "x", { observedGeneration: generation, volumeSize: "3Gi" });
+    const metadata = { name: "data-x-0", labels: { "kvorum.io/cluster-uid": uid } };
+    create("claims", { metadata, spec: { storageClassName: "disk" } }, { phase: "Bound" });
+    const body = JSON.stringify({ metadata: {}, items: [{ metadata: { name: "disk" }, allowVolumeExpansion }] });
+    kube.fail(({ resource }) =>
+      resource.endsWith("storageclasses") ? { kind: "status", code: 200, body } : undefined,
+    );
+    const { problems } = JSON.parse((await run("status x -o=json")).stdout);
+    expect(problems.map(({ reason }) => reason)).toEqual(expected);
+  });
+
   test("shows each member's lag, uses no color in a pipe, and reads no Secret", async () => {
     const { stdout } = await run("status x");
     expect(stdout).toMatch(/^x-1 +Follower +Healthy +7 +- +2 KiB/m);
@@ -217,7 +236,7 @@ describe("status", () => {
     [
       "PolicyInvalid",
       "wrong; see docs/runbooks/policy-invalid.md",
-      /^Policy: +not applied[^]*: wrong\n +Follow docs\/runbooks\/policy-invalid/m,
+      /^Policy: +not applied[^]*: wrong\. Follow docs\/runbooks\/policy-invalid/m,
     ],
   ])("shows a policy that is not applied, with the reason %s", async (reason, message, expected) => {
     objects.create("schedules", etcdBackupSchedule());
@@ -250,7 +269,9 @@ describe("status", () => {
     objects.setStatus("clusters", "x", status);
     const { problems } = JSON.parse((await run("status x -o=json")).stdout);
     expect(problems).toEqual(
-      reasons.map((reason) => ({ reason, message: expect.any(String), remedy: expect.any(String) })),
+      reasons.map((reason) =>
+        expect.objectContaining({ reason, message: expect.any(String), remedy: expect.any(String) }),
+      ),
     );
   });
 });

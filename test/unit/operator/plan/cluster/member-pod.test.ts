@@ -24,7 +24,7 @@ test("a claim that looks unbound is not blamed for a pod whose process responds"
 });
 
 test.each([
-  ["waits for the pod", {}, /add a node that fits, or relax spec\.scheduling$/],
+  ["waits for the pod", {}, /add a node that fits, or relax spec\.resources or spec\.scheduling$/],
   ["cannot be provisioned", { hasProvisioningFailed: true }, /check that StorageClass and its provisioner$/],
 ])("the advice for an unscheduled pod depends on why its claim is pending: it %s", (_, unbound, advice) => {
   const claims = [claim(0, { unbound: { phase: "Pending", ...unbound } })];

@@ -104,9 +104,18 @@ describe("a primary without a quorum", () => {
   test("is neither advised nor allowed to recover while its partner is a primary", async () => {
     loseQuorum("Primary", [lost, condition("RecoveryPossible", "False", "PartnerIsPrimary")]);
     const { stdout } = await run("status west");
-    expect(stdout).toMatch(/^PartnerIsPrimary: .*\n +Follow docs\/runbooks\/partner-is-primary.md/m);
+    expect(stdout).toMatch(/^Critical +PartnerIsPrimary: .* Follow docs\/runbooks\/partner-is-primary.md/m);
     expect(stdout).not.toMatch(/kvorum recover|quorum-lost/);
     expect([(await run("recover west -y")).code, west.writes]).toEqual([1, []]);
+  });
+
+  test("hears from recover of the phase, and not of the errors that are normal in it", async () => {
+    loseQuorum("Primary", [lost, ...CUT_OFF]);
+    west.objects.create("stores", etcdBackupStore(BUCKET));
+    const conditions = [condition("Ready", "False", "Bootstrapping", "west-0 does not respond")];
+    west.after("patch", () => west.report({ seeding: { phase: "Permit" }, conditions }));
+    const { stderr } = await run("recover west -y --timeout 1500ms");
+    expect(stderr.match(/(?<=^\[\d+s\] ).*/gm)).toEqual(["starting the first member"]);
   });
 
   test.each(["status west", "recover west"])("hears from %s that it cannot see its partner", async (command) => {
@@ -119,6 +128,7 @@ describe("a primary without a quorum", () => {
 
 test("status lists a failover that would not work", async () => {
   west.create("Standby", {
+    clusterID: "c1",
     conditions: [...SERVING, condition("FailoverPossible", "False", "FailoverImpeded", "too big")],
   });
   expect((await run("status west")).stdout).toContain("FailoverImpeded: a failover would not work: too big");

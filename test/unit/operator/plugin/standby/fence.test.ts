@@ -35,6 +35,8 @@ function promote(conditions = SERVING) {
 const isFenced = () => east.cluster.spec.paused && east.objects.get("statefulSets", "east").spec.replicas === 0;
 const successor = () => east.objects.get("claims", "data-east-0").metadata.annotations?.["kvorum.io/successor"];
 
+const isReportedUnfenced = async () => (await run("status west")).stdout.includes("OldPrimaryNotFenced");
+
 test("failover shows the members, the loss and the users, and changes nothing without a confirmation", async () => {
   loseEast();
   const { code, stderr } = await run(FAILOVER, ["n\n"]);
@@ -122,6 +124,7 @@ test.each([
   east.startPod();
   delayFence(2, delayMs, end);
   expect(await run(`${FAILOVER} --yes`)).toMatchObject({ code: 0, stderr: expect.stringContaining(text) });
+  expect(await isReportedUnfenced()).toBe(text.startsWith("warning"));
 });
 
 describe("failover fences nothing, says why, and prints the command for later", () => {
@@ -146,7 +149,8 @@ test.each([
 ])("after a failover, the same command %s", async (_, conditions, eastId, code) => {
   loseEast(CUT_OFF, eastId);
   promote(conditions);
-  expect([(await run(`${FAILOVER} --yes`)).code, isFenced() === true, west.writes]).toEqual([code, code === 0, []]);
+  expect([(await run(`${FAILOVER} --yes`)).code, isFenced() === true]).toEqual([code, code === 0]);
+  expect([west.cluster.spec.recovery, await isReportedUnfenced()]).toEqual([undefined, code !== 0]);
 });
 
 test.each([

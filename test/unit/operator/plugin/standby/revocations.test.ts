@@ -101,5 +101,5 @@ test("a later fence names the differences, and changes no login", async () => {
   west.report({ ...failedOver, quorumLostAt: null, conditions: SERVING });
   const { stderr } = await run(FAILOVER);
   expect(stderr).toContain("If east has revoked these, do so in west too:\n  deleted in east: gone");
-  expect(west.writes).toEqual([]);
+  expect(west.writes.filter(({ resource }) => !resource.endsWith("etcdclusters"))).toEqual([]);
 });

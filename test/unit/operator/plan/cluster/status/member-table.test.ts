@@ -37,6 +37,7 @@ test("without a quorum, a member that has lost its pod keeps what a recovery nee
     name: "x-0",
     id: "old",
     phase: "Missing",
+    reason: "NodeGone",
     healthy: false,
     lastContactTime: NOW,
     revision: 4,

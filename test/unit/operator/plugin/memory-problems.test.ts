@@ -32,6 +32,15 @@ test("members that were killed for lack of memory are reported together, also if
 });
 
 test.each([
+  [80, []],
+  [81, [expect.stringContaining("81% of its memory")]],
+])("a key index at %i% of its limit has the problems %j", (bytes, expected) => {
+  const texts = new Map([["x-0", `kvorum_index_memory_bytes ${bytes}\nkvorum_index_memory_limit_bytes 100\n`]]);
+  const { problems } = clusterSummary({ cluster: etcdCluster(), scrapes: { texts, failures: [] }, nowMs: 0 });
+  expect(problems.flatMap(({ reason, message }) => (reason === "MemoryLow" ? [message] : []))).toEqual(expected);
+});
+
+test.each([
   ["has never exited", {}],
   ["has exited for another reason", { lastState: exit("Error", 5) }],
   ["was killed more than a day ago", { lastState: exit("OOMKilled", 25 * 60) }],
