@@ -8,6 +8,7 @@ import { type FaultOptions, possibleFaults, possibleRecoveries } from "./faults.
 import { LivenessChecker } from "./liveness.ts";
 import { type RemovedMemberBehavior, observeWorld } from "./observe-world.ts";
 import { checkDecision, checkWorld } from "./safety.ts";
+import { checkAttention, type FindProblems } from "./check-attention.ts";
 import { checkStatus, type Conditions } from "./check-status.ts";
 import { Violation } from "./violation.ts";
 import type { World } from "./world.ts";
@@ -20,6 +21,8 @@ export interface Exploration extends FaultOptions {
   readonly plan: (observation: Observation) => Decision;
   /** Replaces the operator's own function, to plant a bug. */
   readonly conditions?: Conditions;
+  /** The plugin's function, if the run checks what it reports. */
+  readonly findProblems?: FindProblems;
   readonly removed: RemovedMemberBehavior;
 }
 
@@ -183,7 +186,10 @@ class Explorer {
     if (environmentEvent) emit(environmentEvent);
     for (const recovery of possibleRecoveries(world)) emit(recovery);
     this.#runOperator(world, world, node, "", ({ done, crashes }, label) => {
+      const { removed, findProblems } = this.#options;
       if (done !== world) emit({ label, world: done });
+      else if (findProblems && !environmentEvent)
+        this.#withTrace(node, "time passes", () => checkAttention(world, removed, findProblems));
       for (const crash of crashes) emit({ label: `${label}, crashing`, world: crash });
     });
   }

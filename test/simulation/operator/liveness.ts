@@ -137,7 +137,7 @@ const BLOCKED_REASONS: readonly string[] = [
 ];
 
 /** Checks whether an in-place restore is pending. A restore can repair a cluster that is otherwise beyond repair. */
-function isRestoreDue({ restore, recorded, desiredSize }: World): boolean {
+export function isRestoreDue({ restore, recorded, desiredSize }: World): boolean {
   return desiredSize > 0 && restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
 }
 
@@ -178,11 +178,13 @@ function wouldLoseQuorumOnRestart(world: World): boolean {
   return (desiredSize === 0 || isOutdated) && (!keepsQuorum || members.length <= 2);
 }
 
-function isHibernated({ slots, replicas }: World): boolean {
+/** Checks whether the cluster has no pods, and gets none. */
+export function isHibernated({ slots, replicas }: World): boolean {
   return (replicas ?? 0) === 0 && slots.every(({ pod }) => pod === undefined);
 }
 
-function isInDesiredState(world: World): boolean {
+/** Checks whether the members, pods and volumes are those that the spec asks for. */
+export function isInDesiredState(world: World): boolean {
   const { slots, members, desiredSize, appliedTemplate, template, pending, refused, isDrifted, recorded } = world;
   if ((appliedTemplate !== template || isDrifted) && refused.length === 0) return false;
   if (recorded.restoring || slots.some(({ claim }) => claim?.damage)) return false;

@@ -1,4 +1,5 @@
 import { plan } from "../../../operator/plan/plan.ts";
+import { findProblems } from "../../../operator/plugin/status/problems.ts";
 import { damagedWorlds } from "./damage-model.ts";
 import { type RandomWalks, type Exploration, type ExplorationStats, explore, exploreRandomly } from "./explorer.ts";
 import type { FaultKind } from "./faults.ts";
@@ -131,7 +132,7 @@ export function createExploration(
 /** Runs a full exploration or random walks, and prints the statistics. */
 export function runAndReport(run: Run, kinds = DEFAULT_FAULTS, randomWalks?: RandomWalks): ExplorationStats {
   const startMs = performance.now();
-  const exploration = createExploration(run, kinds);
+  const exploration = { ...createExploration(run, kinds), findProblems };
   const stats = randomWalks ? exploreRandomly(exploration, randomWalks) : explore(exploration);
   const { states, transitions, depth, perFaults } = stats;
   const seconds = ((performance.now() - startMs) / 1000).toFixed(1);

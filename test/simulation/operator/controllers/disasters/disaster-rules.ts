@@ -1,4 +1,5 @@
 import { includesHistory } from "../simulated-replication.ts";
+import { checkAttention } from "./attention-rule.ts";
 import { BrokenRule, GRACE_ROUNDS } from "./broken-rule.ts";
 import { CopyRules } from "./copy-rules.ts";
 import { otherSite, SITES } from "./disaster-moves.ts";
@@ -56,6 +57,7 @@ export class DisasterRules {
       const [size, deadEnd] = [this.#copies.wrongSize(name), this.#copies.deadEnd(name)];
       if (size !== undefined) throw new BrokenRule("size", size);
       if (deadEnd !== undefined) throw new BrokenRule("dead end", deadEnd);
+      checkAttention(this.#simulation, this.#moves, name);
     }
   }
 
