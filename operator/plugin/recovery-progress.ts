@@ -3,7 +3,7 @@ import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { followsPartner } from "../types/cluster/partner-state.ts";
 import { runbookSuffix } from "../types/cluster/runbook.ts";
 import { findCondition } from "../types/condition.ts";
-import { formatBytes } from "../types/format-bytes.ts";
+import { formatBytes } from "../../server/base/format-bytes.ts";
 import { collectStatusInputs } from "./commands/status.ts";
 import { canceledProgress, clusterProgress, rereadCluster, type Progress } from "./follow.ts";
 import { wayBack } from "./replaced-data.ts";

@@ -1,5 +1,5 @@
 import type { AuditKey, CallLine } from "../../../server/policy/audit-line.ts";
-import { formatTable, printable } from "../output.ts";
+import { formatTable, printable } from "../../../server/cli/io/terminal-text.ts";
 import type { LogCoverage } from "./read-audit-logs.ts";
 
 const NONE = "-";

@@ -8,7 +8,8 @@ import { parseDuration, parsePositive } from "../flag-values.ts";
 import { addAccessFlags, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
 import { scrapeMembers, type Scrapes } from "../members/member-metrics.ts";
-import { outputOption, serialize, formatTable, type OutputFormat } from "../output.ts";
+import { formatTable } from "../../../server/cli/io/terminal-text.ts";
+import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { limitTable } from "../top/limit-table.ts";
@@ -16,7 +17,7 @@ import { limitsOfPrefix, limitUsage, type LimitUsage, type TimedScrapes } from "
 import { measureUsage } from "../top/measure-usage.ts";
 import { readActivity } from "../top/read-activity.ts";
 import type { PrefixUsage } from "../top/prefix-counter.ts";
-import { formatBytes } from "../../types/format-bytes.ts";
+import { formatBytes } from "../../../server/base/format-bytes.ts";
 
 const PROGRESS_INTERVAL_MS = 2000;
 const USAGE_ROWS = 20;

@@ -3,13 +3,14 @@ import type { Client } from "../../../server/client/client.ts";
 import { addAccessFlags, loginAdvice, type AccessFlags } from "../members/client-access.ts";
 import { etcdClient } from "../members/etcd-client.ts";
 import { prefixRange } from "../members/key-pages.ts";
-import { outputOption, printable, serialize, type OutputFormat } from "../output.ts";
+import { printable } from "../../../server/cli/io/terminal-text.ts";
+import { outputOption, serialize, type OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { parsePoint, type PointInTime } from "../point-in-time.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { revisionAt } from "../undo/revision-at.ts";
 import { differences, GuardedWriter, type Difference, type PastSource } from "../undo/undo-prefix.ts";
-import { formatBytes } from "../../types/format-bytes.ts";
+import { formatBytes } from "../../../server/base/format-bytes.ts";
 
 const FIRST_READ_TIMEOUT_MS = 60_000;
 

@@ -1,5 +1,5 @@
 import { sampleLabels, sampleLines } from "../../types/metrics-text.ts";
-import { printable } from "../output.ts";
+import { printable } from "../../../server/cli/io/terminal-text.ts";
 
 /** The metric that measures the usage of each limit. The usage of a rate is the growth of a counter. */
 const USAGE_METRICS: Readonly<Record<string, string>> = {

@@ -1,5 +1,5 @@
 import { prefixLength } from "../../../server/base/prefix-length.ts";
-import { printable } from "../output.ts";
+import { printable } from "../../../server/cli/io/terminal-text.ts";
 
 /** Prefixes beyond this limit are counted together, so that memory stays bounded for any set of keys. */
 const MAX_PREFIXES = 10_000;
