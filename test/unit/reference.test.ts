@@ -14,7 +14,7 @@ function fieldsOf(kind, schema, prefix = "") {
   });
 }
 
-/** Returns the full path of each row in the tables of a page's spec and status. */
+/** Returns the full path of each row in the tables of a page. */
 function documentedPaths(page) {
   let heading = "";
   return marked.lexer(page).flatMap((token) => {
@@ -24,8 +24,8 @@ function documentedPaths(page) {
   });
 }
 
-test.each(KINDS)("the page of $kind has one row for each field, and every validation message", (kind) => {
-  const [page, fields] = [kindPage(kind), fieldsOf(kind.kind, kind.schema)];
+test.each(KINDS)("the page of $kind has one row for each field of the spec, and every validation message", (kind) => {
+  const [page, fields] = [kindPage(kind), fieldsOf(kind.kind, kind.schema).filter(([path]) => path.startsWith("spec"))];
   const paths = fields.map(([path]) => path).filter((path) => path.includes("."));
   const documented = documentedPaths(page);
   expect([new Set(documented), documented.length]).toEqual([new Set(paths), paths.length]);
@@ -42,15 +42,20 @@ test("every linked type belongs to an existing field", () => {
   expect(Object.keys(LINKED_TYPES).filter((path) => !paths.includes(path))).toEqual([]);
 });
 
+test.each(KINDS)("the page of $kind leaves its status, if it has one, to kubectl explain", (kind) => {
+  expect(kindPage(kind).includes(`\`kubectl explain ${kind.singular}.status\``)).toBe(kind.hasStatus);
+});
+
 test.each([
-  ["EtcdBackupSchedule", "spec", "external"],
-  ["EtcdRestore", "status", "progress"],
-])("%s has the same fields in %s.%s as the EtcdBackup that it links to", (kind, part, name) => {
-  const fieldsIn = (wanted) => {
-    const { schema } = KINDS.find((each) => each.kind === wanted);
-    return new Map(fieldsOf("", schema)).get(`${part}.${name}`).properties;
-  };
-  expect(fieldsIn(kind)).toEqual(fieldsIn("EtcdBackup"));
+  ["EtcdBackupSchedule.spec.external", "EtcdBackup.spec.external"],
+  ["EtcdBackupStore.spec.azure.caCertificateRef", "EtcdBackupStore.spec.s3.caCertificateRef"],
+  ["EtcdBackupStore.spec.azure.proxy", "EtcdBackupStore.spec.s3.proxy"],
+  ["EtcdBackupStore.spec.jobs.inheritedMetadata", "EtcdCluster.spec.inheritedMetadata"],
+  ["EtcdBackupStore.spec.jobs.podSecurityContext", "EtcdCluster.spec.podSecurityContext"],
+  ["EtcdBackupStore.spec.jobs.resources", "EtcdCluster.spec.resources"],
+])("%s has the same fields as %s, which it links to", (linking, linked) => {
+  const schemas = new Map(KINDS.flatMap(({ kind, schema }) => fieldsOf("", schema, `${kind}.`)));
+  expect(schemas.get(linking).properties).toEqual(schemas.get(linked).properties);
 });
 
 test("a description stays text in Markdown, and links only to the manual", () => {

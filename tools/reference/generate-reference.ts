@@ -25,7 +25,7 @@ function indexPage(): string {
     GENERATED_NOTE,
     `The operator has these kinds in ${code(API_VERSION)}. All are namespaced, and \`kubectl get kvorum\` lists the objects of all of them.`,
     table(["Kind", "Description"], rows),
-    "`kubectl explain` shows the same descriptions for the version that you have installed:",
+    "`kubectl explain` shows the same descriptions for the version that you have installed, and those of the status fields:",
     "```sh\nkubectl explain etcdcluster.spec.storage\n```",
     "## How to read the tables",
     [

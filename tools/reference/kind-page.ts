@@ -7,24 +7,18 @@ import { childFields, nestedFields, typeText, type Field } from "./schema-fields
 
 /** Builds the reference page of one kind, in Markdown. */
 export function kindPage(definition: KindDefinition): string {
-  const { kind, schema, columns } = definition;
-  const columnRows = columns.map(({ name, jsonPath, priority }) => [
-    `${name}${priority === 1 ? " (with `-o wide`)" : ""}`,
-    code(jsonPath),
-  ]);
+  const { kind, singular, schema } = definition;
+  const { spec, status } = schema.properties ?? {};
   return [
     `# ${kind}`,
     GENERATED_NOTE,
     `${prose(schema.description ?? "")} The [index](README.md#how-to-read-the-tables) explains the tables.`,
     ...(kind === "EtcdCluster" ? clusterIntroduction() : []),
-    ...Object.entries(schema.properties ?? {}).flatMap(([path, part]) =>
-      partSections({ kind, path, schema: part, isRequired: false }),
-    ),
+    ...(spec ? specSections({ kind, path: "spec", schema: spec, isRequired: false }) : []),
+    ...(status ? ["## status", `${code(`kubectl explain ${singular}.status`)} describes the status fields.`] : []),
     "## The whole object",
     namesTable(definition),
     ...ruleList(ruleMessages(schema).map(prose)),
-    "## Columns of kubectl get",
-    table(["Column", "Source"], columnRows),
   ].join("\n\n");
 }
 
@@ -55,15 +49,15 @@ function nameList(names: readonly string[]): string {
   return names.map(code).join(", ") || "None";
 }
 
-/** Describes the spec or the status. A field that has several fields of its own gets a separate section. */
-function partSections(part: Field): readonly string[] {
-  const children = childFields(part);
+/** Describes the spec. A field that has several fields of its own gets a separate section. */
+function specSections(spec: Field): readonly string[] {
+  const children = childFields(spec);
   const large = children.filter((child) => nestedFields(child).length > 1);
   const rows = children.flatMap((child) => (large.includes(child) ? [child] : [child, ...nestedFields(child)]));
   return [
-    `## ${part.path}`,
-    descriptionOf(part),
-    ...section(part, rows, large),
+    "## spec",
+    descriptionOf(spec),
+    ...section(spec, rows, large),
     ...large.flatMap((field) => {
       const text = descriptionOf(field);
       const isAllInRow = text === firstSentence(text);
@@ -84,12 +78,10 @@ function firstSentence(text: string): string {
 /** Describes the fields of `parent`. Those in `linked` have their own section, which lists their rules. */
 function section(parent: Field, fields: readonly Field[], linked: readonly Field[]): readonly string[] {
   const nameOf = ({ path }: Field): string => code(path.slice(parent.path.length).replace(/^\./, ""));
-  // Only the operator writes a status, so its defaults and required fields concern no user.
-  const hasDefaults = !parent.path.startsWith("status");
   const rows = fields.map((field) => [
     linked.includes(field) ? `[${nameOf(field)}](#${field.path.replaceAll(".", "").toLowerCase()})` : nameOf(field),
     typeText(field),
-    ...(hasDefaults ? [defaultText(field)] : []),
+    defaultText(field),
     linked.includes(field) ? firstSentence(descriptionOf(field)) : descriptionOf(field),
   ]);
   const rules = fields
@@ -99,7 +91,7 @@ function section(parent: Field, fields: readonly Field[], linked: readonly Field
     ([message, group]) => `${group.map(({ name }) => name).join(", ")}: ${prose(message)}`,
   );
   return [
-    table(["Field", "Type", ...(hasDefaults ? ["Default"] : []), "Description"], rows),
+    table(["Field", "Type", "Default", "Description"], rows),
     ...ruleList([...ruleMessages(parent.schema).map(prose), ...fieldRules]),
   ];
 }

@@ -28,16 +28,16 @@ export function nestedFields(field: Field): readonly Field[] {
   return childFields(field).flatMap((child) => [child, ...nestedFields(child)]);
 }
 
-/** Describes a field's type and its allowed values. A status has size limits too, but they concern no user. */
+/** Describes a field's type and its allowed values. */
 export function typeText({ kind, path, schema }: Field): string {
   const describe = (part: Schema): string => {
-    const limit = path.startsWith("status.") ? undefined : limitText(part);
+    const limit = limitText(part);
     return `${typeName(part)}${limit === undefined ? "" : ` (${limit})`}`;
   };
   const element = schema.items ?? schema.additionalProperties;
   const linked = linkedType(kind, path, schema);
   if (!element) return linked ?? describe(schema);
-  const count = path.startsWith("status.") ? undefined : limitText(schema);
+  const count = limitText(schema);
   const elements = linked ?? describe(element).replaceAll(/\b(object|string|integer)\b/g, "$1s");
   return `${typeName(schema)} of ${count === undefined ? "" : `${count} `}${elements}`;
 }
