@@ -1,7 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { flagsReference } from "../server/config/flags/flags-reference.ts";
 import { dashboardJson } from "./dashboard/dashboard-json.ts";
 import { generateCrds } from "./generate/generate-crds.ts";
 import { drawCharts } from "./pictures/draw-charts.ts";
@@ -17,7 +16,6 @@ execFileSync(join(repositoryRoot, "node_modules/.bin/buf"), ["generate", "--outp
   cwd: repositoryRoot,
   stdio: "inherit",
 });
-writeFileSync(join(target, "docs/server/flags.md"), flagsReference());
 const transcript = readFileSync(join(repositoryRoot, "docs/demo.txt"), "utf8");
 writeFileSync(join(target, "docs/demo.svg"), terminalPicture(transcript, "What npm run demo shows"));
 mkdirSync(join(target, "charts/kvorum/files"), { recursive: true });

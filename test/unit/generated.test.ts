@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 
 test("the committed files match the output of `npm run generate`", () => {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-generated-"));
-  mkdirSync(join(folder, "docs/server"), { recursive: true });
+  mkdirSync(join(folder, "docs"));
   execFileSync(process.execPath, ["--no-warnings", "tools/generate.ts", folder], { stdio: "pipe" });
   const generated = readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())

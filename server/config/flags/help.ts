@@ -1,4 +1,4 @@
-import { FEATURE_GATES, FEATURE_GATE_NAMES, gateStatus } from "./feature-gates.ts";
+import { FEATURE_GATES, FEATURE_GATE_NAMES, gateStatus, STAGE_GATES } from "./feature-gates.ts";
 import { OPTION_GROUPS } from "./options.ts";
 import type { Option } from "./option.ts";
 
@@ -9,7 +9,8 @@ export const USAGE = `Usage:
     Start a member. Every flag has an environment variable, such as ETCD_DATA_DIR for --data-dir.
 
   etcd --config-file FILE
-    Start a member with the settings in a YAML or JSON file. Other flags and environment variables are ignored.
+    Start a member with the settings in a YAML or JSON file. Other flags and environment variables are ignored,
+    except --compatibility, --convert-etcd-data and --check-data-dir.
 
   etcd --version
     Print the version.
@@ -26,25 +27,24 @@ export function helpText(): string {
   return `${USAGE}\n${groups.join("\n")}`;
 }
 
-/** Returns a flag's default as the help shows it. */
-export function shownDefault(option: Option): string {
-  return option.defaultShown ?? option.default;
-}
-
 /** Returns a flag's help text, with a note if the flag is ignored. */
 export function describeOption(option: Option): string {
   return option.help + STATUS_NOTES[option.status];
 }
 
 function flagHelp(option: Option): string {
-  const lines = [`  --${option.name} '${shownDefault(option)}'`, `    ${describeOption(option)}`];
+  const lines = [`  --${option.name} '${option.defaultShown ?? option.default}'`, `    ${describeOption(option)}`];
   if (option.kind === "feature-gates") lines.push(...gateLines());
   return `${lines.join("\n")}\n`;
 }
 
 function gateLines(): readonly string[] {
-  return FEATURE_GATE_NAMES.map((name) => {
+  const gates = FEATURE_GATE_NAMES.map((name) => {
     const gate = FEATURE_GATES[name];
     return `      ${name} (${gate.stage}, ${gate.default}): ${gate.help}${STATUS_NOTES[gateStatus(name)]}`;
   });
+  const stages = Object.entries(STAGE_GATES).map(
+    ([name, stage]) => `      ${name}: Sets every ${stage} gate that is not set by name.`,
+  );
+  return [...gates, ...stages];
 }

@@ -1,6 +1,5 @@
-import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { flagsReference } from "../../../../server/config/flags/flags-reference.ts";
+import { FEATURE_GATES, STAGE_GATES } from "../../../../server/config/flags/feature-gates.ts";
 import { helpText } from "../../../../server/config/flags/help.ts";
 import { ALL_FLAGS, OPTION_GROUPS } from "../../../../server/config/flags/options.ts";
 
@@ -12,6 +11,14 @@ describe("the --help output", () => {
     for (const { name, default: defaultValue, defaultShown } of listed) {
       expect(text).toContain(`\n  --${name} '${defaultShown ?? defaultValue}'\n`);
     }
+    expect(listed.length + 2, "the usage shows --config-file and --version").toBe(ALL_FLAGS.length);
+  });
+
+  test("shows every name that --feature-gates accepts", () => {
+    const text = helpText();
+    for (const [name, gate] of Object.entries(FEATURE_GATES))
+      expect(text).toContain(`${name} (${gate.stage}, ${gate.default}): `);
+    for (const name of Object.keys(STAGE_GATES)) expect(text).toContain(`${name}: `);
   });
 
   test("keeps the headings in order", () => {
@@ -23,29 +30,5 @@ describe("the --help output", () => {
 
   test("marks a flag that has no effect", () => {
     expect(helpText()).toMatch(/--max-wals '5'\n.*Accepted, but has no effect/);
-  });
-});
-
-describe("the flag reference", () => {
-  test("has a row for every flag, and names environment variables", () => {
-    const text = flagsReference();
-    for (const { name } of listed) expect(text).toContain(`| \`--${name}\``);
-    expect(text).toContain("`ETCD_INITIAL_ADVERTISE_PEER_URLS`");
-    expect(listed.length + 2).toBe(ALL_FLAGS.length);
-  });
-
-  test("matches the page in the documentation", () => {
-    const page = new URL("../../../../docs/server/flags.md", import.meta.url);
-    expect(readFileSync(page, "utf8")).toBe(flagsReference());
-  });
-
-  test("has aligned tables in which every row has as many cells as the header", () => {
-    for (const block of flagsReference()
-      .split("\n\n")
-      .filter((part) => part.startsWith("|"))) {
-      const lines = block.trimEnd().split("\n");
-      expect(new Set(lines.map((line) => line.replaceAll("\\|", "").split("|").length)).size).toBe(1);
-      expect(new Set(lines.map((line) => line.length)).size).toBe(1);
-    }
   });
 });
