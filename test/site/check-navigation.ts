@@ -27,8 +27,8 @@ export async function checkNavigation(browser: SiteBrowser, verdicts: Verdicts):
   await screenshot(tab, "menu-phone");
   await menu.getByRole("link", { name: "Runbooks" }).click();
   await tab.locator(".vp-doc").getByRole("link", { name: "QuorumLost" }).click();
-  await tab.getByRole("heading", { level: 1, name: "QuorumLost" }).waitFor();
+  await tab.getByRole("heading", { level: 2, name: "QuorumLost" }).waitFor();
   const current = await menu.locator(".is-active").allTextContents();
-  verdicts.check(current.join() === "QuorumLost", "a phone's menu leads to a runbook, and then marks it");
+  verdicts.check(current.join() === "Lost quorum", "a phone's menu leads to a runbook, and then marks it");
   await tab.close();
 }

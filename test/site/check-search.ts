@@ -15,7 +15,7 @@ const SEARCHES = [
   ["field", "fromArchive", "docs/reference/etcdbackup.md"],
   ["flag", "--quota-backend-bytes", "docs/server/flags.md"],
   ["metric", "kvorum_cluster_archive_lag_seconds", "docs/operator/monitoring.md"],
-  ["reason", "PartnerDiverged", "docs/runbooks/partner-diverged.md"],
+  ["reason", "PartnerDiverged", "docs/runbooks/two-sites.md#partnerdiverged"],
   ["task", "cluster is full", "docs/runbooks/no-space.md"],
   ["task", "lost region", "docs/operator/lost-region.md"],
   ["task", "move a kubeadm cluster", "docs/server/replace-etcd.md"],

@@ -13,7 +13,7 @@ groups:
         annotations:
           summary: No member of {{ $labels.job }} has a leader.
           description: The cluster serves no writes and no linearizable reads.
-          runbook_url: docs/runbooks/no-leader.md
+          runbook_url: docs/runbooks/quorum-lost.md#noleader
 
       # Unlike KvorumNoLeader, this also fires if no member is left to scrape.
       - alert: KvorumQuorumLost # No majority is healthy or ready
@@ -24,7 +24,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} has lost its quorum.
           description: The operator finds no healthy majority of the voters, and waits for members to return.
-          runbook_url: docs/runbooks/quorum-lost.md
+          runbook_url: docs/runbooks/quorum-lost.md#quorumlost
 
       - alert: KvorumMembersUnreachable # The operator cannot reach members whose pods are ready
         expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="Degraded", reason="MembersUnreachable"})
@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: The operator cannot reach members of EtcdCluster {{ $labels.cluster }}.
           description: Their pods are ready, so they probably serve. Repairs and backups may have to wait.
-          runbook_url: docs/runbooks/members-unreachable.md
+          runbook_url: docs/runbooks/members.md#membersunreachable
 
       # The operator's metric covers members without a pod. The `up` metric also works while the operator is down.
       - alert: KvorumMemberDown # A member is unhealthy or cannot be scraped
@@ -77,7 +77,7 @@ groups:
         annotations:
           summary: Member {{ $labels.pod }} of {{ $labels.job }} is impaired.
           description: The member is cut off or its disk stalls, so it sends its clients to the other members.
-          runbook_url: docs/runbooks/member-impaired.md
+          runbook_url: docs/runbooks/members.md#memberimpaired
 
       # The window keeps the alert firing while the member restarts, and after a quick replacement.
       - alert: KvorumDataDamaged # A member has reported damaged data in the last 10 minutes
@@ -89,7 +89,7 @@ groups:
         annotations:
           summary: Member {{ $labels.pod }} of {{ $labels.job }} has found damaged data.
           description: The member's log and the cluster's condition DataDamaged name the file.
-          runbook_url: docs/runbooks/data-damaged.md
+          runbook_url: docs/runbooks/data-damaged.md#datadamaged
 
       # A rollout moves the leadership once or twice.
       - alert: KvorumFrequentElections # The leader changed more than four times in 15 minutes
@@ -167,7 +167,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} rejects writes.
           description: A member has reached its quota, or the memory limit of its key index.
-          runbook_url: docs/runbooks/no-space.md
+          runbook_url: docs/runbooks/no-space.md#nospace
 
       # A quota of 0 blocks a prefix on purpose.
       - alert: KvorumTenantSpaceLow # A tenant uses more than 80% of a quota
@@ -247,7 +247,7 @@ groups:
         annotations:
           summary: The last backup of EtcdCluster {{ $labels.cluster }} failed.
           description: The condition BackupReady names the backup and the cause.
-          runbook_url: docs/runbooks/backup-failed.md
+          runbook_url: docs/runbooks/backups.md#backupfailed
 
       # Until the first backup has succeeded, the age counts from the creation of the first schedule.
       # The chart's maxBackupAgeHours replaces the line with the due time.
@@ -284,7 +284,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} and its partner both accept writes.
           description: Each site lacks the other's writes. Stop one of them now.
-          runbook_url: docs/runbooks/two-primaries.md
+          runbook_url: docs/runbooks/two-sites.md#twoprimaries
 
       - alert: KvorumFailoverImpeded # The standby could not serve writes after a failover
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="FailoverPossible"}) == 0
@@ -305,7 +305,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} and its partner could not switch over.
           description: The condition SwitchoverPossible names the cause and the remedy.
-          runbook_url: docs/runbooks/switchover-blocked.md
+          runbook_url: docs/runbooks/two-sites.md#switchoverblocked
 
       - alert: KvorumStandbyLagging # The standby is not known to be level with its primary
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="StandbyInSync"}) < 1

@@ -76,6 +76,6 @@ export function requireHosts({ metadata, spec }: EtcdCluster, primary: EtcdClust
   const { name } = primary.metadata;
   const link = `put the output of "kubectl kvorum link ${name}" in spec.partner.hosts of ${metadata.name}`;
   throw new PluginError(
-    `kept volumes have moved members of ${name} to pods for which ${metadata.name} has no host: ${link}, or release the copies, as in docs/runbooks/copy-kept.md`,
+    `kept volumes have moved members of ${name} to pods for which ${metadata.name} has no host: ${link}, or release the copies, as in docs/runbooks/restores.md#copykept`,
   );
 }

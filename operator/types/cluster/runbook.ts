@@ -1,56 +1,58 @@
 import type { ClusterReason } from "./condition-reason.ts";
 
-/** The page in `docs/runbooks` for each reason that may need manual intervention. */
-export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = {
-  AdoptionBlocked: "adoption-blocked.md",
-  AuthStale: "auth-stale.md",
-  BackupFailed: "backup-failed.md",
-  BootstrapInterrupted: "bootstrap-interrupted.md",
-  ClusterIDMismatch: "cluster-id-mismatch.md",
-  CopyKept: "copy-kept.md",
-  DataDamaged: "data-damaged.md",
-  ExpansionStalled: "expansion-stalled.md",
-  Fenced: "fenced.md",
-  FinalBackupFailed: "final-backup-failed.md",
-  ForeignMember: "foreign-member.md",
-  ForeignObject: "foreign-object.md",
-  ForeignVolume: "foreign-volume.md",
-  LearnerStuck: "learner-stuck.md",
-  LoginRequired: "login-required.md",
-  MemberImpaired: "member-impaired.md",
-  MemberUnhealthy: "member-unhealthy.md",
-  MembershipBlocked: "membership-blocked.md",
-  MembersUnreachable: "members-unreachable.md",
-  NodeGone: "node-gone.md",
-  NodeUnreachable: "node-unreachable.md",
-  NoLeader: "no-leader.md",
-  NoSpace: "no-space.md",
-  NoSurvivor: "no-survivor.md",
-  ObjectRefused: "object-refused.md",
-  PartnerDiverged: "partner-diverged.md",
-  PartnerIsPrimary: "partner-is-primary.md",
-  PartnerUnreachable: "partner-unreachable.md",
-  PolicyInvalid: "policy-invalid.md",
-  PolicyRejected: "policy-rejected.md",
-  QuorumLost: "quorum-lost.md",
-  RecoveryBlocked: "recovery-blocked.md",
-  RemovedMember: "removed-member.md",
-  RenewalBlocked: "renewal-blocked.md",
-  RestoreBlocked: "restore-blocked.md",
-  RestoreFailed: "restore-failed.md",
-  RolloutBlocked: "rollout-blocked.md",
-  RolloutStalled: "rollout-stalled.md",
-  StandbyBlocked: "standby-blocked.md",
-  StoreRefused: "store-refused.md",
-  StoreUnreachable: "store-unreachable.md",
-  SwitchoverBlocked: "switchover-blocked.md",
-  TakeOverBlocked: "takeover-blocked.md",
-  TlsNeeded: "tls-needed.md",
-  TwoPrimaries: "two-primaries.md",
+/** The pages in `docs/runbooks`. Each has a section for each of its reasons, with the reason as its heading. */
+const PAGES: Readonly<Record<string, readonly ClusterReason[]>> = {
+  "access.md": ["LoginRequired", "TlsNeeded", "AuthStale", "PolicyInvalid", "PolicyRejected"],
+  "backups.md": ["BackupFailed", "StoreUnreachable", "StoreRefused", "FinalBackupFailed"],
+  "bootstrap.md": [
+    "ForeignObject",
+    "ForeignVolume",
+    "AdoptionBlocked",
+    "BootstrapInterrupted",
+    "ClusterIDMismatch",
+    "TakeOverBlocked",
+  ],
+  "changes.md": [
+    "RolloutBlocked",
+    "RolloutStalled",
+    "RenewalBlocked",
+    "MembershipBlocked",
+    "LearnerStuck",
+    "ForeignMember",
+    "ObjectRefused",
+  ],
+  "data-damaged.md": ["DataDamaged"],
+  "members.md": [
+    "MemberUnhealthy",
+    "MemberImpaired",
+    "NodeUnreachable",
+    "NodeGone",
+    "MembersUnreachable",
+    "RemovedMember",
+  ],
+  "no-space.md": ["NoSpace", "ExpansionStalled"],
+  "quorum-lost.md": ["QuorumLost", "NoLeader", "NoSurvivor", "RecoveryBlocked"],
+  "restores.md": ["RestoreBlocked", "RestoreFailed", "CopyKept"],
+  "two-sites.md": [
+    "PartnerUnreachable",
+    "TwoPrimaries",
+    "PartnerDiverged",
+    "PartnerIsPrimary",
+    "Fenced",
+    "StandbyBlocked",
+    "SwitchoverBlocked",
+  ],
 };
+
+/** The section in `docs/runbooks` for each reason that may need manual intervention, such as `members.md#nodegone`. */
+export const RUNBOOKS: Readonly<Partial<Record<ClusterReason, string>>> = Object.fromEntries(
+  Object.entries(PAGES).flatMap(([page, reasons]) =>
+    reasons.map((reason) => [reason, `${page}#${reason.toLowerCase()}`] as const),
+  ),
+);
 
 /** Returns the text that ends the message of a condition with this reason. It is empty if there is no runbook. */
 export function runbookSuffix(reason: ClusterReason): string {
-  const page = RUNBOOKS[reason];
-  return page === undefined ? "" : `; see docs/runbooks/${page}`;
+  const section = RUNBOOKS[reason];
+  return section === undefined ? "" : `; see docs/runbooks/${section}`;
 }

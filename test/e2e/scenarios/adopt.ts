@@ -48,9 +48,9 @@ export const scenario: Scenario = {
       `the status names the field to set: ${message}`,
     );
     test.check((await cluster.pods()).length === 0, "no pod runs while the old volumes are not adopted");
-    await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: "a-typo" });
+    await followRunbook(test, "bootstrap.md#adopt-the-volumes", { FORMER: "a-typo" });
     await waitForReason(test, "Degraded", "AdoptionBlocked");
-    await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
+    await followRunbook(test, "bootstrap.md#adopt-the-volumes", { FORMER: oldUid });
     const time = await cluster.waitUntilSettled(3);
     const [membersAfter, claimsAfter, adoptedStatus] = [
       await cluster.memberIds(),

@@ -34,7 +34,8 @@ export const scenario: Scenario = {
     await cluster.patch({ autoReplace: null });
     await refuseToStart(test, cluster, 2);
     const { stdout, text } = await runPlugin(test, ["status", "x"]);
-    const problem = /DataDamaged: x-2 .*\.val .*revision \d+.*spec\.autoReplace\.damagedData.*data-damaged\.md/;
+    const problem =
+      /DataDamaged: x-2 .*\.val .*revision \d+.*spec\.autoReplace\.damagedData.*data-damaged\.md#datadamaged/;
     test.check(problem.test(stdout), `without the opt-in, the plugin names the damage and its runbook${text}`);
     await followRunbook(test, "data-damaged.md#replace-the-member", { POD: "x-2" });
     await waitForReplacement(test, cluster, "x-2", ids);

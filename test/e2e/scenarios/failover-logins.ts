@@ -24,7 +24,7 @@ export const scenario: Scenario = {
       await raiseAlarm(two, "east", "east-0");
       await withCutLink(() => revokeInEast(two).then(() => failOver(two)));
       await checkLogins(two, oldPassword);
-      await two.follow("auth-stale.md#make-the-spec-agree");
+      await two.follow("access.md#make-the-spec-agree");
       await applyStaleUser(two);
       await removeCorruptMember(two);
     }),

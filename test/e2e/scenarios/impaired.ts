@@ -57,7 +57,7 @@ async function checkReports(test: TestCase, cluster: ClusterUnderTest): Promise<
   const event = await waitUntil("MemberImpaired is reported", async () => (await cluster.events("MemberImpaired"))[0]);
   test.check(event.note.startsWith("x-1 is impaired"), `the event names the member: ${event.note}`);
   const { stdout, text } = await runPlugin(test, ["status", "x"]);
-  test.check(/MemberImpaired: x-1 .*member-impaired\.md/.test(stdout), `the plugin names the runbook${text}`);
+  test.check(/MemberImpaired: x-1 .*members\.md#memberimpaired/.test(stdout), `the plugin names the runbook${text}`);
 }
 
 function podsInService(test: TestCase): Promise<string> {

@@ -29,7 +29,7 @@ export const scenario: Scenario = {
       await member?.client.kv.put({ key: Buffer.from(`${APPEND_PREFIX}lost-${String(n)}`) });
 
     const startMs = performance.now();
-    const createdRestore = await followRunbook(test, "no-survivor.md#restore-the-newest-backup", { STORE: "s3" });
+    const createdRestore = await followRunbook(test, "quorum-lost.md#restore-the-newest-backup", { STORE: "s3" });
     await waitForCompletedRestore(test, createdRestore.slice(createdRestore.indexOf("/") + 1));
     await restoredCluster.waitUntilSettled(3);
     test.report(`restored and settled after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);

@@ -27,7 +27,7 @@ export const scenario: Scenario = {
     await startWorkers(lost.map((worker) => WORKERS[WORKERS.indexOf(worker) + FIRST_WORKERS.length]));
     const repairMs = Date.now();
     for (const worker of lost) await deleteWorker(worker);
-    for (const POD of ["x-0", "x-1"]) await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD });
+    for (const POD of ["x-0", "x-1"]) await followRunbook(test, "members.md#replace-the-disk", { POD });
     await cluster.waitFor(
       "a recovery is possible",
       ({ status }) => findCondition(status.conditions, "RecoveryPossible")?.status === "True",

@@ -30,8 +30,8 @@ export const scenario: Scenario = {
     test.report(`the status names ${lost.name} after ${secondsSince(fromMs)}`);
 
     const repairMs = Date.now();
-    await followRunbook(test, "node-unreachable.md#fence-the-node", { NODE: lost.name });
-    await followRunbook(test, "node-gone.md#replace-the-member", { POD: pod });
+    await followRunbook(test, "members.md#fence-the-node", { NODE: lost.name });
+    await followRunbook(test, "members.md#replace-the-member", { POD: pod });
     await cluster.waitUntilSettled(3);
     test.check(cluster.observer.allMemberIds().size === 4, `one member was replaced, in ${secondsSince(repairMs)}`);
     await clients.checkNoWriteLost(cluster);

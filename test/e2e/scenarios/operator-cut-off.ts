@@ -64,8 +64,9 @@ async function checkReports(test: TestCase, cluster: ClusterUnderTest, expected:
   );
   const { stdout, text } = await runPlugin(test, ["status", "x"]);
   test.check(
-    /Unknown \(MembersUnreachable\)\nMembers: +3 of 3 healthy, leader x-[^]*members-unreachable\.md/.test(stdout) &&
-      !/quorum-?lost|restore|recover/i.test(stdout),
+    /Unknown \(MembersUnreachable\)\nMembers: +3 of 3 healthy, leader x-[^]*members\.md#membersunreachable/.test(
+      stdout,
+    ) && !/quorum-?lost|restore|recover/i.test(stdout),
     `the plugin shows healthy members that the operator cannot reach${text}`,
   );
 }

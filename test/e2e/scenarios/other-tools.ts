@@ -163,7 +163,7 @@ async function deleteClusterAndWait(test: TestCase, cascade: string): Promise<vo
 
 async function adoptVolumes(test: TestCase, cluster: ClusterUnderTest, oldUid: string): Promise<void> {
   await waitForReason(test, "Degraded", "ForeignVolume");
-  await followRunbook(test, "foreign-volume.md#adopt-them", { FORMER: oldUid });
+  await followRunbook(test, "bootstrap.md#adopt-the-volumes", { FORMER: oldUid });
   test.report(`adopted after ${await cluster.waitUntilSettled(3)}`);
 }
 

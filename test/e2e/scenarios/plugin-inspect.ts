@@ -48,7 +48,7 @@ export const scenario: Scenario = {
       await checkPluginSucceeds(
         test,
         ["status", "x"],
-        /Status: +Degraded [^]*MemberUnhealthy: x-2 .* Follow docs\/runbooks\/member-unhealthy\.md\. Next: kubectl /,
+        /Status: +Degraded [^]*MemberUnhealthy: x-2 .* Follow docs\/runbooks\/members\.md#memberunhealthy\. Next: kubectl /,
       );
     });
     await cluster.waitUntilSettled(3);

@@ -42,7 +42,7 @@ export const scenario: Scenario = {
     // The finalizer prevents the unresponsive pod from being removed, as an unreachable node would.
     await test.kubectl("patch", "pod", "x-1", "--type=merge", "--patch=metadata: {finalizers: [example.com/silent]}");
     const startMs = performance.now();
-    await followRunbook(test, "recovery-blocked.md#try-again");
+    await followRunbook(test, "quorum-lost.md#try-again");
     await recoveredCluster.waitFor("the operator waits for the unresponsive pod", (object) => {
       return /^waiting for x-1 to stop.*out-of-service/.test(
         findCondition(object.status?.conditions, "Ready")?.message ?? "",
@@ -69,7 +69,7 @@ export const scenario: Scenario = {
       `the cluster has a new ID: ${String(clusterID)}, before ${String(oldClusterId)}`,
     );
     await checkNewIncarnation(test, recoveredCluster, snapshots);
-    await followRunbook(test, "recovery-blocked.md#withdraw");
+    await followRunbook(test, "quorum-lost.md#withdraw");
     await test.checkInvariants(recoveredCluster, { except: ["I3", "I4"] });
     await recoverFromStoppedVolume(test);
     await insistOnOlderMember(test);
@@ -117,8 +117,8 @@ async function countKeys(test: TestCase, prefix: string): Promise<number> {
 /** Starts a recovery that fails because of wrong backup store credentials, and then corrects the credentials. */
 async function recoverWithWrongCredentials(test: TestCase): Promise<void> {
   const credentials = { SECRET: "s3-credentials", ACCESS_KEY: "demo", SECRET_KEY: "demo-secret" };
-  await followRunbook(test, "store-refused.md#replace-the-keys", { ...credentials, SECRET_KEY: "wrong" });
+  await followRunbook(test, "backups.md#replace-the-keys", { ...credentials, SECRET_KEY: "wrong" });
   await followRunbook(test, "quorum-lost.md#recover", { STORE: "s3" });
   await waitForReason(test, "Progressing", "RecoveryBlocked");
-  await followRunbook(test, "store-refused.md#replace-the-keys", credentials);
+  await followRunbook(test, "backups.md#replace-the-keys", credentials);
 }

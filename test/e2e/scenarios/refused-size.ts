@@ -41,7 +41,7 @@ export const scenario: Scenario = {
       refusal?.includes("cannot shrink") ?? false,
       `a size below the current volumes is rejected: ${refusal ?? ""}`,
     );
-    await followRunbook(test, "object-refused.md#take-back-a-larger-size");
+    await followRunbook(test, "no-space.md#take-the-size-back");
     await cluster.waitUntilSettled(5);
     const unchangedCount = (await cluster.pods()).filter(({ metadata }) => uids.includes(metadata.uid)).length;
     test.check(

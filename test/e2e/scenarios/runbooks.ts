@@ -1,6 +1,6 @@
+import { RUNBOOKS } from "../../../operator/types/cluster/runbook.ts";
 import { hexId } from "../../../operator/types/hex-id.ts";
 import { Client } from "../../../server/client/client.ts";
-import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
@@ -23,19 +23,19 @@ export const scenario: Scenario = {
   run: async (test) => {
     await test.kubectl("create", "service", "clusterip", "x-client", "--tcp=80");
     await test.applyKvorum("EtcdCluster", "x", SPEC);
-    await repair(test, "ForeignObject", "foreign-object.md#delete-it", { OBJECT: "service/x-client" });
+    await repair(test, "ForeignObject", "bootstrap.md#delete-the-object", { OBJECT: "service/x-client" });
     await repairClientProblems(test);
     await patchCluster(test, { tls: { mode: "Disabled" } });
-    await repair(test, "TlsNeeded", "tls-needed.md#turn-authentication-off");
+    await repair(test, "TlsNeeded", "access.md#turn-authentication-off");
     await test.kubectl("delete", "pvc", "data-x-0", "--wait=false");
     await patchCluster(test, { server: { quotaBackendBytes: "64Mi" } });
-    await repair(test, "RolloutBlocked", "rollout-blocked.md#scale-up");
+    await repair(test, "RolloutBlocked", "changes.md#scale-up");
 
-    await followRunbook(test, "member-unhealthy.md#replace-the-disk", { POD: "x-2" });
+    await followRunbook(test, "members.md#replace-the-disk", { POD: "x-2" });
     await waitForReason(test, "Progressing", "ReplacingMember");
     await waitForReason(test, "Ready", "ClusterAvailable");
-    await followRunbook(test, "bootstrap-interrupted.md#start-over");
-    await followRunbook(test, "final-backup-failed.md#delete-the-claims");
+    await followRunbook(test, "bootstrap.md#start-over");
+    await followRunbook(test, "backups.md#delete-the-claims");
     test.check((await test.objects.claims("x")).length === 0, "the cluster and its claims are gone");
   },
 };
@@ -44,19 +44,19 @@ async function repairClientProblems(test: TestCase): Promise<void> {
   const [pod] = await test.objects.pods("x");
   const endpoint = `http://${pod?.status?.podIP ?? ""}:2379`;
   const variables = { POD: "x-0", ETCDCTL_ENDPOINTS: endpoint };
-  for (const link of [...RUNBOOK_COMMANDS.keys()].filter((candidate) => candidate.endsWith("#look")))
+  for (const link of Object.values(RUNBOOKS))
     test.check((await followRunbook(test, link, variables)) !== "", `${link} prints output`);
-  await followRunbook(test, "cluster-id-mismatch.md#save-both", variables);
+  await followRunbook(test, "bootstrap.md#save-both", variables);
   const client = new Client({ endpoints: [endpoint] });
   try {
     const { member } = await client.cluster.memberAdd({ peerURLs: ["http://127.0.0.1:1"], isLearner: true });
-    await repair(test, "ForeignMember", "foreign-member.md#remove-it", { ...variables, ID: hexId(member?.ID ?? 0n) });
+    await repair(test, "ForeignMember", "changes.md#remove-the-member", { ...variables, ID: hexId(member?.ID ?? 0n) });
     await client.auth.userAdd(ROOT);
     await client.auth.userGrantRole({ user: ROOT.name, role: "root" });
     await client.auth.authEnable({});
     await turnAuthenticationOff(test, endpoint);
     await client.auth.authEnable({});
-    await repair(test, "LoginRequired", "login-required.md#give-it-a-login");
+    await repair(test, "LoginRequired", "access.md#give-the-operator-a-login");
   } finally {
     client.close();
   }

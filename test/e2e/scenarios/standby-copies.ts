@@ -48,7 +48,7 @@ async function failOverToLaggingMember(two) {
   const names = members.map(({ name }) => name).join();
   test.check(names === "west-0,west-3,west-4", `the cluster has its size, with ${names}`);
   test.check((await countKeys(two, "west", "/app/late")) === 0, `it lacks the ${WRITES} writes`);
-  const read = await two.follow("copy-kept.md#read-a-copy", withVariables("POD=west-1 STORE=s3"));
+  const read = await two.follow("restores.md#read-a-copy", withVariables("POD=west-1 STORE=s3"));
   const later = Number(/revision (\d+)/.exec(read)[1]) - lastFailover.revision;
   test.check(later === WRITES, `the backup of a kept copy has ${later} more revisions`);
 }
@@ -66,7 +66,7 @@ async function temptOldPrimary(two) {
 async function releaseAndRejoin(two) {
   const refusal = await two.follow(REJOIN).catch(String);
   two.test.check(refusal.includes("has no host"), `east needs hosts for the further pods\n${refusal}`);
-  for (const pod of ["west-1", "west-2"]) await two.follow("copy-kept.md#release-a-copy", withVariables(`POD=${pod}`));
+  for (const pod of ["west-1", "west-2"]) await two.follow("restores.md#release-a-copy", withVariables(`POD=${pod}`));
   const hasMovedBack = async () =>
     (await two.cluster("west")).status.members.map(({ name }) => name).join() === "west-0,west-1,west-2";
   await waitUntil("west is back on its first pods", hasMovedBack, { ...WAIT, timeoutMs: 600_000 });
@@ -102,7 +102,7 @@ async function startReplacedSite(two) {
   const isMarked = async () => JSON.stringify((await two.cluster("west")).status.conditions).includes(clusterID);
   await waitUntil("west has seen its successor", isMarked, WAIT);
   await two.follow(FENCE);
-  await two.follow("partner-is-primary.md#start-a-replaced-site", withVariables(`SUCCESSOR=${clusterID}`));
+  await two.follow("two-sites.md#start-a-replaced-site", withVariables(`SUCCESSOR=${clusterID}`));
   const hasJumped = async () => {
     const { highestRevision, restoring } = (await two.cluster("west")).status;
     return highestRevision > 1e12 && !restoring;

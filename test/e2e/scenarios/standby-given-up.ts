@@ -44,7 +44,7 @@ async function returnFromOlderVolume(two) {
 async function refuseWithoutSnapshot(two) {
   const { test } = two;
   const replaceKey = (SECRET_KEY) =>
-    followRunbook(test, "store-refused.md#replace-the-keys", {
+    followRunbook(test, "backups.md#replace-the-keys", {
       SECRET: "s3-credentials",
       ACCESS_KEY: "demo",
       SECRET_KEY,

@@ -62,7 +62,11 @@ async function provokeOutages(test: TestCase): Promise<void> {
   await cluster.withMemberDown(2, async () => {
     await lookUp(test, "etcdserver: unhealthy cluster", /MemberUnhealthy: x-2 cannot start.* cordoned/);
     await cluster.deletePods(1);
-    await lookUp(test, "etcdserver: no leader", /QuorumLost: .*x-1 .*x-2 [^]*quorum-lost\.md[^]*peer became inactive/);
+    await lookUp(
+      test,
+      "etcdserver: no leader",
+      /QuorumLost: .*x-1 .*x-2 [^]*quorum-lost\.md#quorumlost[^]*peer became inactive/,
+    );
   });
   await cluster.waitUntilSettled(3);
   await withClient(cluster, async (client) => {
@@ -71,7 +75,7 @@ async function provokeOutages(test: TestCase): Promise<void> {
   await lookUp(
     test,
     "etcdserver: mvcc: database space exceeded",
-    /NoSpace: the database has reached its quota[^]*no-space\.md[^]*etcd_server_quota_backend_bytes/,
+    /NoSpace: the database has reached its quota[^]*no-space\.md#nospace[^]*etcd_server_quota_backend_bytes/,
   );
 }
 

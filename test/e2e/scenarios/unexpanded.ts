@@ -35,7 +35,7 @@ export const scenario: Scenario = {
       (await test.refusal("wait", "pvc/data-x-0", lowerSizeCondition)) === undefined,
       "the corrected size is applied to the claim",
     );
-    await followRunbook(test, "expansion-stalled.md#take-the-size-back");
+    await followRunbook(test, "no-space.md#take-the-size-back");
     await waitForReason(test, "Ready", "ClusterAvailable");
     test.check((await cluster.pod(0)).metadata.uid === uid, "the pod never restarted with the larger quota");
   },

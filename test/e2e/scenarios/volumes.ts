@@ -34,7 +34,7 @@ export const scenario: Scenario = {
       },
       240_000,
     );
-    await followRunbook(test, "copy-kept.md#release-a-copy", { POD: "x-0" });
+    await followRunbook(test, "restores.md#release-a-copy", { POD: "x-0" });
     await recoveredCluster.waitUntilSettled(3);
     const { items } = JSON.parse(await test.kubectl("get", "etcdbackups", "-o=json")) as { items: EtcdBackup[] };
     const [damaged, intact, survivor] = ["x-0", "x-1", "x-2"].map(

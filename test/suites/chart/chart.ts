@@ -103,7 +103,7 @@ const VALID_VALUES: readonly (readonly [title: string, values: readonly string[]
       "prometheusRule.enabled=true,prometheusRule.disabled={KvorumSlowSyncs},prometheusRule.alertLabels.team=storage",
       "prometheusRule.docsUrl=https://example.com/manual/",
     ],
-    /^(?![^]*KvorumSlowSyncs)[^]*runbook_url: https:..example.com.manual.runbooks.no-leader.md\n[^]*team: storage\n/,
+    /^(?![^]*KvorumSlowSyncs)[^]*runbook_url: https:..example.com.manual.runbooks.quorum-lost.md#noleader\n[^]*team: storage\n/,
   ],
   ["a dashboard", ["grafanaDashboard.enabled=true"], /grafana_dashboard: "1"\n[^]*"uid": "kvorum"/],
   ["a pod monitor", ["podMonitor.enabled=true,podMonitor.labels.release=prometheus"], /release: prometheus\n/],

@@ -36,7 +36,9 @@ test("a cluster that only replaces members on gone nodes reports damage, and kee
   damageDisk(simulation, "x-1");
   await simulation.settle();
   expect(member("x-1")).toMatchObject({ healthy: true, damage: { findings: [{ key: "k", revision: 2 }] } });
-  expect(condition("DataDamaged")?.message).toMatch(/x-1 .*1\.val.*damagedData is not true.*data-damaged\.md$/);
+  expect(condition("DataDamaged")?.message).toMatch(
+    /x-1 .*1\.val.*damagedData is not true.*data-damaged\.md#datadamaged$/,
+  );
   expect(condition("Degraded")).toMatchObject({ status: "True", reason: "DataDamaged" });
   expect(condition("Ready")?.message).toMatch(/^x-1 has damaged data; /);
   simulation.objects.delete("pods", "x-1");

@@ -195,7 +195,7 @@ test("a restore that is blocked by an alarm names the alarm and its runbook, and
   const restore = () => simulation.objects.get("restores", name);
   await simulation.runUntil("the members have joined", () => restore().status?.phase === "Joining");
   expect(findCondition(restore().status.conditions, "Complete").reason).toBe("NoSpace");
-  expect(restoreProgress(restore()).message).toMatch(/NOSPACE.*docs\/runbooks\/no-space\.md/);
+  expect(restoreProgress(restore()).message).toMatch(/NOSPACE.*docs\/runbooks\/no-space\.md#nospace/);
   simulation.members.space.alarms = [];
   await simulation.runUntil("it has completed", () => restore().status.phase === "Completed");
 });

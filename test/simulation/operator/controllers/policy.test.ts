@@ -80,7 +80,7 @@ test("a mistake leaves the previous policy in force, and the cluster still scale
   expect(condition()).toMatchObject({
     reason: "PolicyInvalid",
     message:
-      'spec.limits[1] repeats the prefix "/b/" of limits[0]: merge the two. The previous policy stays in force; see docs/runbooks/policy-invalid.md',
+      'spec.limits[1] repeats the prefix "/b/" of limits[0]: merge the two. The previous policy stays in force; see docs/runbooks/access.md#policyinvalid',
   });
 });
 

@@ -66,7 +66,7 @@ test.each([
     conditions: [condition("Ready", "Unknown"), condition("Available", "Unknown"), condition("Degraded", "True")],
   });
   expect(text(summary)).toMatch(new RegExp(`^Status: +Unknown \\(MembersUnreachable\\)\nMembers: +${expected}$`, "m"));
-  expect(text(summary)).toContain("cut off. Follow docs/runbooks/members-unreachable.md.");
+  expect(text(summary)).toContain("cut off. Follow docs/runbooks/members.md#membersunreachable.");
 });
 
 test.each([

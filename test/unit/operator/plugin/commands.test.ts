@@ -235,8 +235,8 @@ describe("status", () => {
     ["PolicyPending", "waiting", /^Policy: +waiting\n[^]*Nothing needs attention/m],
     [
       "PolicyInvalid",
-      "wrong; see docs/runbooks/policy-invalid.md",
-      /^Policy: +not applied[^]*: wrong\. Follow docs\/runbooks\/policy-invalid/m,
+      "wrong; see docs/runbooks/access.md#policyinvalid",
+      /^Policy: +not applied[^]*: wrong\. Follow docs\/runbooks\/access\.md#policyinvalid/m,
     ],
   ])("shows a policy that is not applied, with the reason %s", async (reason, message, expected) => {
     objects.create("schedules", etcdBackupSchedule());
@@ -247,7 +247,7 @@ describe("status", () => {
 
   const unhealthy = {
     reason: "MemberUnhealthy",
-    message: "x-1 does not respond; see docs/runbooks/member-unhealthy.md",
+    message: "x-1 does not respond; see docs/runbooks/members.md#memberunhealthy",
   };
   test.each([
     [{}, []],

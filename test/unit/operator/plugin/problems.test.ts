@@ -171,7 +171,7 @@ test("the headline is the worst problem, and each one has a line that ends in a 
   });
   expect(output).toMatch(/^Status: +Critical \(TwoPrimaries\), and 1 more$/m);
   expect(/Needs attention\n(.*\n.*)\n/.exec(output)[1].split("\n")).toEqual([
-    "Critical   TwoPrimaries: the message of TwoPrimaries. Follow docs/runbooks/two-primaries.md. Next: kubectl kvorum failover x -n ns '--context=my west' --partner-context OTHER_CONTEXT",
+    "Critical   TwoPrimaries: the message of TwoPrimaries. Follow docs/runbooks/two-sites.md#twoprimaries. Next: kubectl kvorum failover x -n ns '--context=my west' --partner-context OTHER_CONTEXT",
     expect.stringMatching(/^Warning +Stale: EtcdUser app: .* Next: kubectl describe etcduser app -n ns '--context/),
   ]);
 });

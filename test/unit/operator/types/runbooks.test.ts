@@ -19,22 +19,27 @@ test.each([...new Set([...STALLED_REASONS, ...DEGRADED_REASONS])])(
     const decision = wait(reason, "word ".repeat(1000), 1000);
     const { conditions } = clusterStatus(observed(3), decision, etcdCluster(), { shouldRefreshStats: true, backups });
     const { message = "" } = findCondition(conditions, "Ready") ?? {};
-    expect(RUNBOOK_PAGES.get(message.split("; see docs/runbooks/")[1] ?? "")).toContain(`# ${reason}: `);
+    const [, page, anchor] = /; see docs\/runbooks\/(.*)#(.*)$/.exec(message) ?? [];
+    expect(RUNBOOK_PAGES.get(page)).toContain(`\n## ${reason}\n`);
+    expect(anchor).toBe(reason.toLowerCase());
     expect(message.length).toBeLessThanOrEqual(CONDITIONS.items.properties.message.maxLength);
   },
 );
 
-test("every runbook page covers one condition reason and is listed in the index", () => {
-  expect(new Set(RUNBOOK_PAGES.keys())).toEqual(new Set(["README.md", ...Object.values(RUNBOOKS)]));
-  for (const [reason, page] of Object.entries(RUNBOOKS)) {
-    expect(RUNBOOK_PAGES.get(page)).toContain(`# ${reason}: `);
-    expect(RUNBOOK_PAGES.get("README.md")).toContain(`[${reason}](${page})`);
+test("the reasons are the runbooks' sections, and each has its commands and a link in the index", () => {
+  const sections = [...RUNBOOK_PAGES].flatMap(([page, text]) =>
+    Array.from(text.matchAll(/^## (\w+)$/gm), ([, reason]) => [reason, `${page}#${reason.toLowerCase()}`]),
+  );
+  expect(new Set(sections)).toEqual(new Set(Object.entries(RUNBOOKS)));
+  for (const [reason, link] of sections) {
+    expect(RUNBOOK_COMMANDS.has(link), link).toBe(true);
+    expect(RUNBOOK_PAGES.get("README.md")).toContain(`[${reason}](${link})`);
   }
 });
 
 test("the end-to-end scenarios reference every remedy in the runbooks, and no others", () => {
   const folder = join(repositoryRoot, "test/e2e/scenarios");
   const sources = readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"));
-  const remedies = [...RUNBOOK_COMMANDS.keys()].filter((link) => !link.endsWith("#look"));
+  const remedies = [...RUNBOOK_COMMANDS.keys()].filter((link) => !Object.values(RUNBOOKS).includes(link));
   expect(new Set(sources.join("").match(/(?<=")[a-z-]+\.md#[a-z-]+/g))).toEqual(new Set(remedies));
 });

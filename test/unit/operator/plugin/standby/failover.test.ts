@@ -104,7 +104,7 @@ describe("a primary without a quorum", () => {
   test("is neither advised nor allowed to recover while its partner is a primary", async () => {
     loseQuorum("Primary", [lost, condition("RecoveryPossible", "False", "PartnerIsPrimary")]);
     const { stdout } = await run("status west");
-    expect(stdout).toMatch(/^Critical +PartnerIsPrimary: .* Follow docs\/runbooks\/partner-is-primary.md/m);
+    expect(stdout).toMatch(/^Critical +PartnerIsPrimary: .* Follow docs\/runbooks\/two-sites.md#partnerisprimary/m);
     expect(stdout).not.toMatch(/kvorum recover|quorum-lost/);
     expect([(await run("recover west -y")).code, west.writes]).toEqual([1, []]);
   });
