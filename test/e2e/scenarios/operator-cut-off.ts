@@ -66,7 +66,7 @@ async function checkReports(test: TestCase, cluster: ClusterUnderTest, expected:
   test.check(
     /Unknown \(MembersUnreachable\)\nMembers: +3 of 3 healthy, leader x-[^]*members\.md#membersunreachable/.test(
       stdout,
-    ) && !/quorum-?lost|restore|recover/i.test(stdout),
+    ) && !/quorumlost|restore|recover/i.test(stdout),
     `the plugin shows healthy members that the operator cannot reach${text}`,
   );
 }

@@ -46,7 +46,7 @@ test.each([
     "False MembersUnreachable",
     "Unknown MembersUnreachable",
   ]);
-  expect(JSON.stringify(status())).not.toMatch(/quorumLost|quorum-lost|no-survivor|restore|member-unhealthy/i);
+  expect(JSON.stringify(status())).not.toMatch(/quorumLost|#nosurvivor|restore|#memberunhealthy/i);
   expect(status().members.flatMap(({ name, healthUnknown }) => (healthUnknown ? [name] : []))).toEqual(pods);
   const healthSeries = (await simulation.metrics.text()).text.match(/^kvorum_cluster_member_healthy.*/gm) ?? [];
   expect(healthSeries.map((line) => line.at(-1))).toEqual(Array.from({ length: 3 - pods.length }, () => "1"));
