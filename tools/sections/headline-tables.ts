@@ -47,7 +47,7 @@ export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
   "etcd-ahead": {
     corner: "etcd is ahead in",
     rows: {
-      "CPU time under [a real control plane](performance/control-plane.md)": PLANE_CPU,
+      "CPU time under [a real control plane](performance/steady.md#a-real-control-plane)": PLANE_CPU,
       "Memory under it": PLANE_MEMORY,
       "CPU time of three members under [steady traffic](performance/steady.md)": { ...STEADY.three, ...cpu },
       "Their memory": { ...STEADY.three, ...FIGURES.memory },

@@ -3,7 +3,7 @@
 # service account key:
 #   openssl genrsa -out service-account.key 2048
 #   kubectl create secret generic control-plane --from-file=service-account.key
-# It compacts the history itself. With a user that is confined to a prefix, see docs/server/shared-control-planes.md.
+# It compacts the history itself. With a user that is confined to a prefix, see docs/server/kube-apiserver.md#several-control-planes-on-one-cluster.
 apiVersion: v1
 kind: Pod
 metadata:

@@ -1,6 +1,6 @@
 # The alerts of the chart's PrometheusRule. This file is also a plain Prometheus rule file.
 # A member's series have the job etcd/NAMESPACE/CLUSTER. Every alert has the labels namespace and cluster.
-# The comment after an alert's name goes into the table of docs/operator/alerts.md.
+# The comment after an alert's name goes into the table of docs/operator/monitoring.md#the-alerts.
 groups:
   - name: kvorum
     rules:
@@ -50,7 +50,7 @@ groups:
         annotations:
           summary: Member {{ $labels.pod }} of EtcdCluster {{ $labels.cluster }} is down.
           description: The member serves no linearizable reads, or Prometheus cannot scrape it.
-          runbook_url: docs/operator/alerts.md#kvorummemberdown
+          runbook_url: docs/operator/monitoring.md#kvorummemberdown
 
       # KvorumMemberDown covers a target that Prometheus knows and cannot reach.
       - alert: KvorumMembersNotScraped # Members are ready, but are no targets of Prometheus
@@ -63,7 +63,7 @@ groups:
         annotations:
           summary: Prometheus does not scrape the members of EtcdCluster {{ $labels.cluster }}.
           description: The alerts that use the members' metrics cannot fire.
-          runbook_url: docs/operator/alerts.md#kvorummembersnotscraped
+          runbook_url: docs/operator/monitoring.md#kvorummembersnotscraped
 
       # The window also catches a member that is impaired again and again. KvorumNoLeader covers a whole cluster.
       - alert: KvorumMemberImpaired # A member is impaired at least every two minutes
@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: The leader of {{ $labels.job }} changes often.
           description: The cluster had {{ printf "%.0f" $value }} leader changes in 15 minutes. Writes wait during each election.
-          runbook_url: docs/operator/alerts.md#kvorumfrequentelections
+          runbook_url: docs/operator/monitoring.md#kvorumfrequentelections
 
       - alert: KvorumSlowSyncs # The p99 of a member's WAL syncs exceeds 250 ms
         expr: |
@@ -115,7 +115,7 @@ groups:
         annotations:
           summary: The disk of member {{ $labels.pod }} is slow.
           description: The 99th percentile of its WAL syncs is {{ humanizeDuration $value }}.
-          runbook_url: docs/operator/alerts.md#kvorumslowsyncs
+          runbook_url: docs/operator/monitoring.md#kvorumslowsyncs
 
       - alert: KvorumSpaceLow # The data in use exceeds 80% of the quota
         expr: |
@@ -129,7 +129,7 @@ groups:
         annotations:
           summary: The database of {{ $labels.job }} is near its quota.
           description: A member uses {{ humanizePercentage $value }} of its quota. At 100%, the cluster rejects writes.
-          runbook_url: docs/operator/alerts.md#kvorumspacelow
+          runbook_url: docs/operator/monitoring.md#kvorumspacelow
 
       - alert: KvorumMemoryLow # A key index exceeds 80% of its memory limit
         expr: |
@@ -143,7 +143,7 @@ groups:
         annotations:
           summary: The key index of {{ $labels.job }} is near its memory limit.
           description: A member's index uses {{ humanizePercentage $value }} of its limit. At 100%, the cluster rejects writes.
-          runbook_url: docs/operator/alerts.md#kvorummemorylow
+          runbook_url: docs/operator/monitoring.md#kvorummemorylow
 
       - alert: KvorumMainThreadBusy # A member's main thread is busy more than 85% of the time
         expr: |
@@ -157,7 +157,7 @@ groups:
         annotations:
           summary: The main thread of {{ $labels.pod }} is nearly full.
           description: It is busy {{ humanizePercentage $value }} of the time. At 100%, requests queue up, however many cores the node has.
-          runbook_url: docs/operator/alerts.md#kvorummainthreadbusy
+          runbook_url: docs/operator/monitoring.md#kvorummainthreadbusy
 
       - alert: KvorumNoSpace # The `NOSPACE` alarm blocks writes
         expr: max by (namespace, cluster) (kvorum_cluster_condition_reason{type="Available", reason="NoSpace"})
@@ -185,7 +185,7 @@ groups:
         annotations:
           summary: The prefix "{{ $labels.prefix }}" of {{ $labels.job }} is near its quota.
           description: It uses {{ humanizePercentage $value }} of its quota on {{ $labels.limit }}. At 100%, the tenant cannot create keys.
-          runbook_url: docs/operator/alerts.md#kvorumtenantspacelow
+          runbook_url: docs/operator/monitoring.md#kvorumtenantspacelow
 
       # This covers a mistake in the spec, a file that a member rejects, and a file that does not arrive.
       - alert: KvorumPolicyNotApplied # The policy is invalid, is rejected or does not arrive
@@ -196,7 +196,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} does not enforce its current limits and audit rules.
           description: The condition PolicyApplied names the cause.
-          runbook_url: docs/operator/alerts.md#kvorumpolicynotapplied
+          runbook_url: docs/operator/monitoring.md#kvorumpolicynotapplied
 
       - alert: KvorumAuditLinesDropped # A member dropped audit lines in the last 15 minutes
         expr: max by (namespace, job, pod) (increase(kvorum_audit_dropped_lines_total{job=~"etcd/.+/.+"}[15m])) > 0
@@ -207,7 +207,7 @@ groups:
         annotations:
           summary: The audit log of member {{ $labels.pod }} is incomplete.
           description: The member dropped audit lines in the last 15 minutes, because its output was read too slowly.
-          runbook_url: docs/operator/alerts.md#kvorumauditlinesdropped
+          runbook_url: docs/operator/monitoring.md#kvorumauditlinesdropped
 
       - alert: KvorumRolloutStalled # A rollout cannot continue
         expr: |
@@ -220,7 +220,7 @@ groups:
         annotations:
           summary: The rollout of EtcdCluster {{ $labels.cluster }} has stopped.
           description: A restarted pod does not become healthy, or the next restart would lose the quorum or a disk.
-          runbook_url: docs/operator/alerts.md#kvorumrolloutstalled
+          runbook_url: docs/operator/monitoring.md#kvorumrolloutstalled
 
       # The excluded reasons have alerts of their own.
       - alert: KvorumClusterDegraded # `Degraded` is True for a reason that no other alert covers
@@ -265,7 +265,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} has no recent backup.
           description: No backup has succeeded for {{ humanizeDuration $value }}.
-          runbook_url: docs/operator/alerts.md#kvorumbackuptooold
+          runbook_url: docs/operator/monitoring.md#kvorumbackuptooold
 
       - alert: KvorumArchiveLagging # The archive is more than five minutes behind
         expr: max by (namespace, cluster) (kvorum_cluster_archive_lag_seconds) > 300
@@ -325,7 +325,7 @@ groups:
         annotations:
           summary: A backup of EtcdCluster {{ $labels.cluster }} cannot be restored.
           description: The condition Restorable of the cluster's EtcdBackupSchedule names the backup and the cause.
-          runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
+          runbook_url: docs/operator/backup.md#when-a-rehearsal-fails
 
       # Until the first rehearsal has passed, the age counts from the creation of the first schedule.
       - alert: KvorumRehearsalOverdue # Rehearsals give no result, and none has passed for 26 hours
@@ -341,7 +341,7 @@ groups:
         annotations:
           summary: The backups of EtcdCluster {{ $labels.cluster }} are not being rehearsed.
           description: The condition Restorable of the cluster's EtcdBackupSchedule says why no rehearsal has a result.
-          runbook_url: docs/operator/rehearsals.md#when-a-rehearsal-fails
+          runbook_url: docs/operator/backup.md#when-a-rehearsal-fails
 
       - alert: KvorumUsersNotEnforced # EtcdUsers have Secrets, but authentication is off
         expr: max by (namespace, cluster) (kvorum_cluster_unenforced_users) > 0
@@ -351,7 +351,7 @@ groups:
         annotations:
           summary: EtcdCluster {{ $labels.cluster }} does not enforce the permissions of its EtcdUsers.
           description: Authentication is off, so each user's Secret gives access to all keys and to the membership.
-          runbook_url: docs/operator/alerts.md#kvorumusersnotenforced
+          runbook_url: docs/operator/monitoring.md#kvorumusersnotenforced
 
       # A CA rotation may delay a renewal until 30 days before expiry.
       - alert: KvorumCertificateExpiresSoon # A certificate expires within 28 days
@@ -362,7 +362,7 @@ groups:
         annotations:
           summary: A certificate of EtcdCluster {{ $labels.cluster }} expires within 28 days.
           description: The certificate was not renewed in time. Check that the cluster is not paused, and read its conditions. If you provide the certificate or the CA, renew it.
-          runbook_url: docs/operator/alerts.md#kvorumcertificateexpiressoon
+          runbook_url: docs/operator/monitoring.md#kvorumcertificateexpiressoon
 
       # The second part finds clusters whose members run while no operator reports on them.
       - alert: KvorumClusterNotObserved # The operator has not observed the cluster for five minutes
@@ -378,4 +378,4 @@ groups:
         annotations:
           summary: The operator does not observe EtcdCluster {{ $labels.cluster }}.
           description: The operator repairs nothing and starts no backups. The alerts that use its metrics cannot fire.
-          runbook_url: docs/operator/alerts.md#kvorumclusternotobserved
+          runbook_url: docs/operator/monitoring.md#kvorumclusternotobserved

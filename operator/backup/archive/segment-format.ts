@@ -7,7 +7,7 @@ import { JobError } from "../job/job-error.ts";
 
 /**
  * The version of the segment format that this release writes. A segment is a file of the archive that holds the changes
- * of consecutive revisions. docs/internals/archive.md describes the format.
+ * of consecutive revisions. docs/internals/operator.md#the-archive describes the format.
  */
 export const SEGMENT_FORMAT = 1;
 

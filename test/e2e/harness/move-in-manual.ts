@@ -6,16 +6,14 @@ import { allowsIngress } from "../../support/kubernetes/network-policy.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { ROOT } from "./source-chart.ts";
 
-const MANUAL_PAGES = ["move-in", "takeover-tls"]
-  .map((page) => readFileSync(join(repositoryRoot, `docs/operator/${page}.md`), "utf8"))
-  .join("\n");
+const MANUAL_PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");
 
 /**
- * Returns the first code block of the pages about moving in that contains `text`. The example namespaces `shop` and
+ * Returns the first code block of the page about moving in that contains `text`. The example namespaces `shop` and
  * `web` are replaced by the scenario's namespaces.
  */
 export function manualBlock(test, text) {
-  const blocks = Array.from(MANUAL_PAGES.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
+  const blocks = Array.from(MANUAL_PAGE.matchAll(/^( *)```\w+\n([^]*?)^\1```$/gm), ([, indent, block]) =>
     block.replaceAll(new RegExp(`^${indent}`, "gm"), ""),
   );
   const matchingBlock = blocks.find((block) => block.includes(text));

@@ -6,7 +6,7 @@ import { quantityValue } from "../../../server/base/quantity.ts";
 import { parseDuration } from "../../../server/config/values/duration.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
-const PAGE = "docs/server/shared-control-planes.md";
+const PAGE = "docs/server/kube-apiserver.md";
 /** The byte quotas, the cluster's quota and the retention are divided by this. The rates stay, so all proportions do too. */
 const SCALE = 30;
 

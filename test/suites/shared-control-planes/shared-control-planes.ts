@@ -1,4 +1,4 @@
-// Runs two kube-apiservers on three members with authentication, as docs/server/shared-control-planes.md says. One tenant
+// Runs two kube-apiservers on three members with authentication, as docs/server/kube-apiserver.md says. One tenant
 // fills its quota, restarts, rewrites a large object, floods and cleans up, while the other keeps working.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -39,7 +39,7 @@ describe("the report of the mild faults", () => {
   });
 
   test("the manual has a row for each assertion", () => {
-    const page = readFileSync("docs/performance/mild-faults.md", "utf8");
+    const page = readFileSync("docs/performance/faults.md", "utf8");
     const names = Object.keys(ASSERTIONS);
     expect(names.filter((name) => !page.includes(`\n| \`${name}\` `))).toEqual([]);
   });
