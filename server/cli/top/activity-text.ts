@@ -15,6 +15,8 @@ const WAIT_NAMES: Readonly<Record<CallWait, string>> = {
 };
 /** A slow call shows only the waits that took at least this share of it. */
 const SHOWN_WAIT_SHARE = 0.1;
+/** A longer key loses its middle, because it would widen every row of its table. */
+const MAX_KEY_WIDTH = 100;
 
 /** Renders a summary for a terminal: the causes first, and then the tables that have rows. */
 export function activityText(summary: ActivitySummary): string {
@@ -41,7 +43,7 @@ export function activityText(summary: ActivitySummary): string {
     table(["MOST READ", "READS/S", "BYTES/S"], keyCells(mostRead)),
     table(
       ["LARGEST VALUE", "BYTES"],
-      largest.map(({ key, bytes }) => [key, formatBytes(bytes)]),
+      largest.map(({ key, bytes }) => [shortened(key), formatBytes(bytes)]),
     ),
     table(["SLOWEST CALL", "MEMBER", "CLIENT", "ENDED (UTC)", "TOOK", "WAITED FOR"], slowest.map(slowCallCells)),
   ]
@@ -79,7 +81,7 @@ function memberCells(member: MemberFigures): readonly string[] {
 function keyCells({ prefixes, keys }: ActivitySummary["mostRead"]): readonly (readonly string[])[] {
   const rows = [...prefixes.map((row) => ({ ...row, key: `${row.key}*` })), ...keys];
   return rows.map(({ key, operation, perSecond, bytesPerSecond }) => [
-    operation === "list" ? `${key} (lists)` : key,
+    operation === "list" ? `${shortened(key)} (lists)` : shortened(key),
     figure(perSecond),
     formatBytes(bytesPerSecond),
   ]);
@@ -90,8 +92,13 @@ function slowCallCells(call: SlowCallRow): readonly string[] {
   const waits = CALL_WAITS.filter((wait) => waitsMs[wait] >= SHOWN_WAIT_SHARE * durationMs)
     .toSorted((a, b) => waitsMs[b] - waitsMs[a])
     .map((wait) => `${WAIT_NAMES[wait]} ${figure(waitsMs[wait])} ms`);
-  const name = `${call.method} ${call.key}${call.code === 0 ? "" : " (failed)"}`;
+  const name = `${call.method} ${shortened(call.key)}${call.code === 0 ? "" : " (failed)"}`;
   return [name, call.member, clientText(call), call.time.slice(11, 19), `${figure(durationMs)} ms`, waits.join(", ")];
+}
+
+function shortened(key: string): string {
+  if (key.length <= MAX_KEY_WIDTH) return key;
+  return `${key.slice(0, MAX_KEY_WIDTH / 2)}...${key.slice(-MAX_KEY_WIDTH / 2 + 3)}`.toWellFormed();
 }
 
 function table(headings: readonly string[], rows: readonly (readonly string[])[]): string {

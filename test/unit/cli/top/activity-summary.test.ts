@@ -116,3 +116,14 @@ test("no control character of a key, a user or a member reaches the terminal", (
   expect(activityText(summary)).toContain(`${escaped} at 10.0.0.7 writes the key /${escaped}/`);
   expect(activityText(summary).replaceAll("\n", "") + JSON.stringify(summary)).not.toMatch(/\p{C}|\\u001b/u);
 });
+
+test("one long binary key does not widen a table, and the data keeps it whole", () => {
+  const key = Buffer.alloc(200, 0xff);
+  const load = [{ ...EVENTS, key }, EVENTS];
+  const summary = summarize({
+    0: { prefixes: load, keys: load, largest: load, slowest: [{ caller: ALICE, key, waits: { disk: 1 } }] },
+  });
+  const lines = activityText(summary).split("\n");
+  expect(Math.max(...lines.map((line) => line.length))).toBeLessThan(200);
+  expect(summary.largest[0].key).toBe(String.raw`\xff`.repeat(200));
+});
