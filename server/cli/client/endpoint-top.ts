@@ -1,7 +1,7 @@
 import { CommandError } from "../command-error.ts";
 import { summarizeActivity } from "../top/activity-summary.ts";
 import { activityText } from "../top/activity-text.ts";
-import { readReport, type MemberAnswer } from "../top/read-report.ts";
+import { readReport, refusals, type MemberAnswer } from "../top/read-report.ts";
 import type { CommandOptions } from "./client-options.ts";
 import { withClient } from "./with-client.ts";
 
@@ -19,6 +19,7 @@ export async function printTop(options: CommandOptions, { isCluster, rows, isJso
   if (failures.length === answers.length) throw new CommandError([...new Set(failures)].join("\n"));
   const summary = summarizeActivity(answers, rows);
   process.stdout.write(isJson ? `${JSON.stringify(summary, undefined, 2)}\n` : activityText(summary));
+  for (const refusal of refusals(answers)) process.stderr.write(`Warning: ${refusal}\n`);
   if (!isCluster && summary.membersWithoutReport.length > 0 && failures.length === 0)
     process.stderr.write("Each member reports only its own calls. Add --cluster to ask all of them.\n");
 }

@@ -7,6 +7,11 @@ export type MemberAnswer =
   | { readonly report: ReportResponse }
   | { readonly source: string; readonly failure: string; readonly kind: "silent" | "denied" | "unsupported" };
 
+/** Returns the reasons of the members that have responded without a report. A silent member is a finding instead. */
+export function refusals(answers: readonly MemberAnswer[]): readonly string[] {
+  return answers.flatMap((answer) => ("failure" in answer && answer.kind !== "silent" ? [answer.failure] : []));
+}
+
 /** Asks one member for its report. Rejects if the member gives no answer. */
 export async function readReport(
   client: Client,
@@ -25,7 +30,7 @@ export async function readReport(
     if (error.code !== Code.PERMISSION_DENIED && error.code !== Code.INVALID_ARGUMENT) throw error;
     return {
       source,
-      failure: `${error.message}. Only a user with the root role may see the activity.`,
+      failure: `${source}: ${error.message}. Only a user with the root role may see the activity.`,
       kind: "denied",
     };
   }

@@ -59,6 +59,18 @@ test("only root sees the names of keys and users, and nothing shows a value", as
   expect(JSON.parse(member.lineWith('"response type":"/etcdserverpb.KV/Put"')).waits.eventLoop).toMatch(/^[\d.]+ms$/);
 });
 
+test("an endpoint that refuses is named with its reason, although another reports", async () => {
+  const options = { binary: serverBinary("kvorum"), size: 1, flags: ["--bcrypt-cost=4"] };
+  const [open, closed] = [(await startCluster(options)).member(0), (await startCluster(options)).member(0)];
+  await closed.client.call(Auth.method.userAdd, { name: "root", password: "pw" });
+  await closed.client.call(Auth.method.roleAdd, { name: "root" });
+  await closed.client.call(Auth.method.userGrantRole, { user: "root", role: "root" });
+  await closed.client.call(Auth.method.authEnable, {});
+  expect(await top(open, "--endpoints", closed.clientUrl)).toMatch(
+    new RegExp(`^MEMBER [^]*^Warning: ${closed.clientUrl}: .*Only a user with the root role`, "m"),
+  );
+});
+
 test("JSON calls, streamed lists and watchers count for their clients, and so do unread responses", async () => {
   const member = (await startCluster({ binary: serverBinary("kvorum"), size: 1 })).member(0);
   const body = { key: btoa("/json/key"), value: Buffer.alloc(500_000).toString("base64") };
