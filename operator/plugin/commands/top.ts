@@ -59,7 +59,8 @@ export function addTop(program: Command, open: OpenSession): void {
     const activity = await readActivity(session, cluster, flags, flags.limit ?? DEFAULT_ROWS);
     if (activity && !flags.output) stdout.write(`${activityText(activity)}${flags.scan ? "\n" : ""}`);
     if (flags.scan) return printUsage(session, cluster, { ...flags, limit: flags.limit ?? USAGE_ROWS }, activity);
-    if (!activity) throw new PluginError(`no member of ${name} has reported its activity`);
+    if (!activity)
+      throw new PluginError(`no member of ${name} has reported its activity: see "kubectl kvorum status ${name}"`);
     if (flags.output) stdout.write(serialize({ activity }, flags.output));
   });
 }

@@ -1,4 +1,4 @@
-import { etcdctlAsRoot, checkPluginSucceeds } from "../harness/run-plugin.ts";
+import { etcdctlAsRoot, checkPluginSucceeds, runPlugin } from "../harness/run-plugin.ts";
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempDisposableSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -39,8 +39,10 @@ export const scenario: Scenario = {
       ["top", "x", "--duration=2s", "--depth=1"],
       /^\/hidden-key\/ +1 +27 B +0\.0$[^]*^Total .* [1-9][\d.]+$/m,
     );
+    await inspectActivity(test);
     await inspectReport(test, folder.path);
-    await cluster.withMemberDown(2, async () => {
+    await test.kubectl("wait", "--for=condition=Ready", "etcduser/reader", "--timeout=60s");
+    await cluster.withMemberDown(0, async () => {
       await cluster.waitFor(
         "it is degraded",
         ({ status }) => findCondition(status?.conditions, "Degraded")?.status === "True",
@@ -48,12 +50,59 @@ export const scenario: Scenario = {
       await checkPluginSucceeds(
         test,
         ["status", "x"],
-        /Status: +Degraded [^]*MemberUnhealthy: x-2 .* Follow docs\/runbooks\/members\.md#memberunhealthy\. Next: kubectl /,
+        /Status: +Degraded [^]*MemberUnhealthy: x-0 .* Follow docs\/runbooks\/members\.md#memberunhealthy\. Next: kubectl /,
       );
+      await inspectActivityWithoutFirstMember(test);
     });
     await cluster.waitUntilSettled(3);
+    await inspectHibernated(test, cluster);
   },
 };
+
+async function inspectActivity(test) {
+  const tables = /^MEMBER .*\nx-0 .*\nx-1 .*\nx-2 [^]*^CLIENT [^]*^MOST WRITTEN [^]*^SLOWEST CALL /m;
+  const { stdout, stderr, text } = await runPlugin(test, ["top", "x", "--no-scan"]);
+  test.check(tables.test(stdout) && !/^PREFIX/m.test(stdout) && stderr === "", `top --no-scan reads no keys${text}`);
+  await checkPluginSucceeds(
+    test,
+    ["top", "x", "--duration=0s", "--member=x-1"],
+    /out x-0 and x-2[^]*^x-1 [^]*^PREFIX/m,
+  );
+  for (const [flag, fields] of [
+    ["--no-scan", "activity"],
+    ["--duration=0s", "activity,seconds,prefixes,total"],
+  ]) {
+    const json = JSON.parse((await runPlugin(test, ["top", "x", flag, "-o", "json"])).stdout);
+    const isComplete = Object.keys(json).join() === fields && json.activity.members.length === 3;
+    test.check(isComplete, `the JSON of top ${flag} has ${fields}`);
+  }
+}
+
+async function inspectActivityWithoutFirstMember(test) {
+  const silence = /^Main cause: x-0 does not respond\.\n +Its pod is Pending[^]*^x-1 [^]*^x-2 [^]*^PREFIX/m;
+  await checkPluginSucceeds(test, ["top", "x", "--as-root", "--duration=0s"], silence);
+  const asUser = ["top", "x", "--secret=reader", "--prefix=/hidden-key/", "--duration=0s"];
+  const { code, stdout, stderr, text } = await runPlugin(test, asUser);
+  const isScanned = code === 0 && /^PREFIX .*\n\/hidden-key\/a\/ +1 /.test(stdout);
+  test.check(isScanned && stderr.includes("pass --as-root"), `a user gets its prefixes, and no activity${text}`);
+}
+
+async function inspectHibernated(test, cluster) {
+  await cluster.scale(0);
+  await cluster.waitFor(
+    "it is hibernated",
+    ({ status }) => findCondition(status?.conditions, "Hibernated")?.status === "True",
+  );
+  for (const flags of [[], ["--no-scan"]]) {
+    const { code, stderr, text } = await runPlugin(test, ["top", "x", ...flags]);
+    test.check(
+      code === 1 && stderr.includes('see "kubectl kvorum status x"'),
+      `top fails with the next command${text}`,
+    );
+  }
+  await cluster.scale(3);
+  await cluster.waitUntilSettled(3);
+}
 
 async function inspectReport(test, folder) {
   const permissions = [{ access: "Read", prefix: "/hidden-key/" }];
