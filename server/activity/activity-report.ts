@@ -34,6 +34,7 @@ export function activityReport(
     cpuWaitSeconds: growth("cpuWaitMs") / 1000,
     throttledSeconds: growth("throttledMs") / 1000,
     walSeconds: Math.max(growth("walMs") / Math.max(1, growth("walAppends")), end.walStalledMs) / 1000,
+    walAppends: growth("walAppends"),
     clients: clients.slice(0, REPORTED_ROWS).map((load) => ({
       caller: callerMessage(load.subject.caller),
       calls: load.count,

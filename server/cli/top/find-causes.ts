@@ -11,6 +11,9 @@ const SEVERE_CPU_WAIT_SHARE = 0.5;
 const SLOW_EVENT_LOOP_MS = 10;
 /** etcd asks for syncs of under 10 ms, and an append may have to wait for two. */
 const SLOW_WAL_MS = 25;
+/** A few appends say little about a disk, so their mean counts only if it amounts to a stall. */
+const MIN_WAL_APPENDS = 10;
+const STALLED_WAL_MS = 1000;
 const SLOW_LINK_MS = 20;
 /** Memory and rate limits delay only some calls, so they count if this many calls wait for them on average. */
 const WAITING_CALLS = 0.2;
@@ -72,7 +75,7 @@ function findCpuShortage(report: ReportResponse): readonly Finding[] {
 
 function findSlowDisk(report: ReportResponse): readonly Finding[] {
   const { name, walMs } = memberFigures(report);
-  if (walMs < SLOW_WAL_MS) return [];
+  if (walMs < (report.walAppends < MIN_WAL_APPENDS ? STALLED_WAL_MS : SLOW_WAL_MS)) return [];
   const text = `${name} has a slow disk, on which a write to the WAL takes ${figure(walMs)} ms`;
   return [{ cause: "disk", members: [name], text, remedy: WAITS.disk[1] }];
 }

@@ -4,9 +4,13 @@ import { printable } from "../io/terminal-text.ts";
 import type { Finding } from "./finding.ts";
 import { clientName, clientText, figure, memberName, percent } from "./member-figures.ts";
 
-/** A member counts as loaded if its thread is this busy, and its own clients take the second share of the time. */
-const BUSY_SHARE = 0.5;
+/** A member counts as loaded only if its own clients take this share of the thread's time. */
 const CLIENTS_SHARE = 0.15;
+/**
+ * Its thread must also be this busy, unless one operation on one prefix takes the clients' share alone. Writers wait for
+ * the disks and the peers, so a flood of writes can leave the thread idle for most of the time.
+ */
+const BUSY_SHARE = 0.5;
 /** One client, prefix or key is named if it has this much of the load of which it is a part. */
 const DOMINANT_SHARE = 0.4;
 /** A client counts as not reading once its responses have waited this long. */
@@ -16,7 +20,7 @@ const UNREAD_SECONDS = 3;
 export function findLoad(report: ReportResponse): readonly Finding[] {
   const { seconds, clients } = report;
   const clientSeconds = clients.reduce((sum, { threadSeconds }) => sum + threadSeconds, 0);
-  if (report.busySeconds < BUSY_SHARE * seconds || clientSeconds < CLIENTS_SHARE * seconds) return [];
+  if (clientSeconds < CLIENTS_SHARE * seconds) return [];
   const member = memberName(report.name, report.memberId);
   const dominant = heaviest(clients, clientSeconds);
   const client = dominant && clientName(dominant.caller);
@@ -25,6 +29,7 @@ export function findLoad(report: ReportResponse): readonly Finding[] {
   const work = dominant
     ? heaviest(report.work.filter(isOwn), dominant.threadSeconds)
     : heaviest(report.prefixes, clientSeconds);
+  if (report.busySeconds < BUSY_SHARE * seconds && (work?.threadSeconds ?? 0) < CLIENTS_SHARE * seconds) return [];
   const hotKey = work && findHotKey(report, work);
   const bytesPerSecond = formatBytes((work?.bytes ?? dominant?.sentBytes ?? 0) / seconds);
   const who = client ? clientText(client) : "a crowd of clients";

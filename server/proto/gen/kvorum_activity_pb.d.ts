@@ -93,6 +93,11 @@ export declare type ReportResponse = Message<"kvorum.v1.ReportResponse"> & {
   walSeconds: number;
 
   /**
+   * @generated from field: double wal_appends = 18;
+   */
+  walAppends: number;
+
+  /**
    * All members of the cluster, including this one.
    *
    * @generated from field: repeated kvorum.v1.Peer members = 11;

@@ -24,6 +24,7 @@ function summarize(changes, { learner = -1, others = [] } = {}) {
       busySeconds: 6,
       cpuWaitSeconds: 1,
       walSeconds: 0.002,
+      walAppends: 300,
     };
     const identity = { name: `m${index}`, memberId: BigInt(index + 1), leader: 1n, members };
     return { report: create(ReportResponseSchema, { ...identity, ...healthy, ...change }) };
@@ -41,6 +42,8 @@ const crowd = ["1", "2", "3", "4"].map((address) => ({ caller: { address }, thre
 test.each([
   [{}, []],
   [{ 1: { walSeconds: 0.08 } }, ["m1 has a slow disk, on which a write to the WAL takes 80 ms"]],
+  [{ 1: { walSeconds: 0.04, walAppends: 3 } }, []],
+  [{ 1: { walSeconds: 4, walAppends: 0 } }, ["m1 has a slow disk, on which a write to the WAL takes 4,000 ms"]],
   [
     { 0: { trips: [0, 1, 50] }, 1: { trips: [1, 0, 60] } },
     ["the network to m2 is slow, with round trips of up to 60 ms"],
@@ -63,6 +66,11 @@ test.each([
     { 2: { ...flood, keys: [{ ...EVENTS, key: Buffer.from("/registry/events/x") }] } },
     ["alice at 10.0.0.7 writes the key /registry/events/x (100/s, 0 B/s), and keeps m2 83% busy"],
   ],
+  [
+    { 2: { ...flood, busySeconds: 24 } },
+    ["alice at 10.0.0.7 writes keys under /registry/events/ (100/s, 0 B/s), and keeps m2 40% busy"],
+  ],
+  [{ 2: { busySeconds: 24, clients: flood.clients, work: [{ caller: ALICE, ...EVENTS, threadSeconds: 8 }] } }, []],
   [
     { 2: { busySeconds: 50, clients: crowd, prefixes: [EVENTS] } },
     ["a crowd of clients writes keys under /registry/events/ (100/s, 0 B/s), and keeps m2 83% busy"],
