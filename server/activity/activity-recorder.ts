@@ -4,7 +4,7 @@ import { POLL_MS } from "../memory/client-limits.ts";
 import type { ConnectionAccount } from "../memory/connection-account.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { CallRecord } from "../rpc/call-record.ts";
-import { callerOf, type Caller } from "./load.ts";
+import { BYTES_PER_OPERATION, callerOf, type Caller } from "./load.ts";
 import { Period, type Totals, type Wait } from "./period.ts";
 import { touchedKey, type TouchedKey } from "./touched-key.ts";
 
@@ -20,8 +20,6 @@ const HEAVY_BYTES = 64 * 1024;
 const HEAVY_THREAD_US = 2000;
 /** One response of a stream in this many is charged the thread's time since the last charge. */
 const RESPONSES_PER_CHARGE = 13;
-/** In the ranking of keys, this many bytes weigh as much as one operation. */
-const BYTES_PER_OPERATION = 16 * 1024;
 /** A call replaces the slowest one only if it is this much slower. In a growing queue, every call would be a record. */
 const SLOWER_FACTOR = 1.05;
 /** A link counts as slow only if this many probes in a row were. */

@@ -1,5 +1,8 @@
 import type { ByteString } from "../base/byte-string.ts";
 
+/** In the ranking of keys, this many bytes weigh as much as one operation, so that a large list outranks many gets. */
+export const BYTES_PER_OPERATION = 16 * 1024;
+
 /** Longer keys and user names are cut off, so that every row has a bounded size. */
 export const MAX_NAME_LENGTH = 200;
 

@@ -1,3 +1,4 @@
+import { BYTES_PER_OPERATION } from "../../activity/load.ts";
 import type { CallWait } from "../../base/call-usage.ts";
 import type { ReportResponse } from "../../proto/gen/kvorum_activity_pb.js";
 import { printable } from "../io/terminal-text.ts";
@@ -49,9 +50,6 @@ export interface ActivitySummary {
   readonly largest: readonly { readonly key: string; readonly bytes: number }[];
   readonly slowest: readonly SlowCallRow[];
 }
-
-/** In the ranking of keys, this many bytes weigh as much as one operation, so that a large list outranks many gets. */
-const BYTES_PER_OPERATION = 16 * 1024;
 
 /** Merges the members' reports. Each ranking gets at most `rows` rows. */
 export function summarizeActivity(answers: readonly MemberAnswer[], rows: number): ActivitySummary {

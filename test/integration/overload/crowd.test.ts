@@ -8,10 +8,8 @@ import { startCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { Agent, clientContext, LEASE_ID } from "./agent.ts";
-import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
+import { reportedMemoryLimit, SMALL_MEMORY_MIB } from "../../support/processes/reported-memory-limit.ts";
 
-/** Each I/O thread takes 25 MiB from the memory that the budgets divide. */
-const MEMORY_MIB = 256 + 25 * Number(process.env["KVORUM_IO_THREADS"] ?? 0);
 const CONTROLLER_HOST = "127.0.0.2";
 const REFUSAL = "refusing new ones. To allow more, raise the memory limit";
 /** More would only make handshakes time out on a busy machine. */
@@ -32,7 +30,7 @@ async function startWithController() {
     size: 1,
     tls,
     flags: [`--listen-metrics-urls=${metricsUrl}`],
-    wrapper: () => reportedMemoryLimit(MEMORY_MIB),
+    wrapper: () => reportedMemoryLimit(SMALL_MEMORY_MIB),
   });
   const member = cluster.member(0);
   await member.client.call(Lease.method.leaseGrant, { ID: LEASE_ID, TTL: 600n }, 60_000);

@@ -5,9 +5,8 @@ import { atEnd } from "../../support/harness/lifetime.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
 import { processMemory } from "../../support/processes/process-stats.ts";
-import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
+import { reportedMemoryLimit, SMALL_MEMORY_MIB } from "../../support/processes/reported-memory-limit.ts";
 
-const MEMORY_MIB = 256 + 25 * Number(process.env["KVORUM_IO_THREADS"] ?? 0);
 const LEASE = 1n;
 const CALLS = 400;
 
@@ -39,7 +38,7 @@ test.each([
       binary: serverBinary("kvorum"),
       size: 1,
       flags: ["--unsafe-no-fsync"],
-      wrapper: () => reportedMemoryLimit(MEMORY_MIB),
+      wrapper: () => reportedMemoryLimit(SMALL_MEMORY_MIB),
     });
     const connection = new Connection(cluster.member(0).clientUrl, "127.0.0.1");
     atEnd(() => connection.close());
@@ -47,7 +46,8 @@ test.each([
     const { pid } = cluster.member(0);
     const overrun = Promise.withResolvers();
     const timer = setInterval(() => {
-      if (processMemory(pid).anonymous > MEMORY_MIB * 2 ** 20) overrun.resolve(["the member exceeded its memory"]);
+      if (processMemory(pid).anonymous > SMALL_MEMORY_MIB * 2 ** 20)
+        overrun.resolve(["the member exceeded its memory"]);
     }, 50);
     const calls = times(CALLS, () => connection.call(method, request).then(() => "OK", String));
     const outcomes = await Promise.race([calls, overrun.promise]).finally(() => clearInterval(timer));

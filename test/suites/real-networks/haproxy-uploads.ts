@@ -9,11 +9,9 @@ import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { Cluster } from "../../support/members/cluster.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
-import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
+import { reportedMemoryLimit, SMALL_MEMORY_MIB } from "../../support/processes/reported-memory-limit.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
-/** Each I/O thread takes 25 MiB from the memory that the budgets divide. */
-const MEMORY_MIB = 256 + 25 * Number(process.env["KVORUM_IO_THREADS"] ?? 0);
 const PUTS = 200;
 const TIMEOUT_MS = 60_000;
 /** A client renews a lease of 5 s after a third of that time, and the rest remains for the renewal. */
@@ -22,7 +20,7 @@ const MAX_SILENCE_MS = 3300;
 /** HAProxy in HTTP mode stops reading a whole connection while one of its streams waits for memory. */
 export async function checkHaproxyUploads(verdicts: Verdicts, binary: ServerBinary): Promise<void> {
   await using stack = new AsyncDisposableStack();
-  const options = { binary, size: 1, wrapper: () => reportedMemoryLimit(MEMORY_MIB) };
+  const options = { binary, size: 1, wrapper: () => reportedMemoryLimit(SMALL_MEMORY_MIB) };
   const cluster = stack.adopt(await Cluster.create(options), (created) => created.destroy());
   await cluster.start();
   const [port] = await freePorts(1);
@@ -57,6 +55,6 @@ listen grpc
     await client.range({ key: Buffer.from("other"), serializable: true }, TIMEOUT_MS);
     longestMs = Math.max(longestMs, performance.now() - startMs);
   }
-  verdicts.check(failed === 0, `${failed} of ${PUTS} puts of 1 MB on one connection fail with ${MEMORY_MIB} MiB`);
+  verdicts.check(failed === 0, `${failed} of ${PUTS} puts of 1 MB on one connection fail with ${SMALL_MEMORY_MIB} MiB`);
   verdicts.check(longestMs < MAX_SILENCE_MS, `a read on that connection waits for at most ${longestMs.toFixed(0)} ms`);
 }

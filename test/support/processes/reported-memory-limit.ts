@@ -1,5 +1,8 @@
 import { withNodeOptions } from "./node-options.ts";
 
+/** The limit of a small member. Each I/O thread takes 25 MiB from the memory that the budgets divide. */
+export const SMALL_MEMORY_MIB = 256 + 25 * Number(process.env["KVORUM_IO_THREADS"] ?? 0);
+
 /**
  * Returns a command prefix that makes a Node program detect a container's memory limit. The kernel does not enforce that
  * limit, so it needs no privileges.
