@@ -1,6 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { Client } from "../../../server/client/client.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";
 import { Cluster } from "../../support/members/cluster.ts";
@@ -8,19 +9,23 @@ import { Cluster } from "../../support/members/cluster.ts";
 /** The endpoint that the suite connects to. It is not configurable. */
 const CLIENT_URL = "http://127.0.0.1:2379";
 const CLIENT_FLAGS = [`--listen-client-urls=${CLIENT_URL}`, `--advertise-client-urls=${CLIENT_URL}`];
+/** The suite's auth tests log in as this user, and wait for a token of two seconds to expire. */
+const ROOT = { name: "root", password: "rootpwd" };
+const TOKEN_TTL_FLAG = "--auth-token-ttl=2";
 const SUITE_TIMEOUT_MS = 10 * 60_000;
 const RUST_FOLDER = join(import.meta.dirname, "rust");
 
 /**
  * Runs the tests of the Rust crate etcd-client against one member without TLS on etcd's default port. Of all the
- * clients' own tests, only these ship with the package and need nothing but an endpoint. The crate marks two of them as
- * ignored: they enable auth and add members that never start.
+ * clients' own tests, only these ship with the package and need nothing but an endpoint. The crate marks those as
+ * ignored that need several members or etcd 3.7.
  */
 export async function runRustSuite(binary: ServerBinary, cache: string, verdicts: Verdicts): Promise<void> {
   if (await isServing()) throw new Error(`${CLIENT_URL} is in use, and the Rust crate's tests cannot use another port`);
-  const cluster = await Cluster.create({ binary, size: 1, flags: CLIENT_FLAGS });
+  const cluster = await Cluster.create({ binary, size: 1, flags: [...CLIENT_FLAGS, TOKEN_TTL_FLAG] });
   try {
     await cluster.start();
+    await addRoot();
     checkResults(runTests(cache), verdicts);
   } finally {
     await cluster.destroy();
@@ -30,6 +35,16 @@ export async function runRustSuite(binary: ServerBinary, cache: string, verdicts
 async function isServing(): Promise<boolean> {
   const response = await fetch(`${CLIENT_URL}/health`).catch(() => undefined);
   return response?.ok === true;
+}
+
+async function addRoot(): Promise<void> {
+  const client = new Client({ endpoints: [CLIENT_URL] });
+  try {
+    await client.auth.userAdd(ROOT);
+    await client.auth.userGrantRole({ user: ROOT.name, role: "root" });
+  } finally {
+    client.close();
+  }
 }
 
 /** Builds and runs the tests in a copy of the crate, because cargo's registry must not be modified. */

@@ -68,7 +68,7 @@ async fn watch(client: &mut Client) -> Outcome {
     let from = client.put(key("w"), "1", None).await?.header().map_or(0, |header| header.revision());
     client.delete(key("w"), None).await?;
     let options = WatchOptions::new().with_start_revision(from);
-    let (_watcher, mut stream) = client.watch(key("w"), Some(options)).await?;
+    let mut stream = client.watch(key("w"), Some(options)).await?;
     let mut kinds = vec![];
     while kinds.len() < 2 {
         match stream.message().await? {
