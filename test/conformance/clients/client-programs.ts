@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cacheFolder } from "../../../tools/cache-folder.ts";
 import { runGo } from "../../../tools/programs/run-go.ts";
@@ -48,13 +48,15 @@ export const CLIENT_PROGRAMS: readonly ClientProgram[] = [
     name: "python (etcd3)",
     requiredCommands: ["python3"],
     build: (cache) => {
-      const requirements = join(sourceFolder, "python/requirements.txt");
+      const folder = join(sourceFolder, "python");
+      const requirements = join(folder, "requirements.txt");
+      // A virtual environment keeps the Python that created it.
+      const wanted = run(["python3", "--version"], folder) + readFileSync(requirements, "utf8");
       const installedMarker = join(cache, "installed.txt");
-      if (existsSync(installedMarker) && readFileSync(installedMarker, "utf8") === readFileSync(requirements, "utf8"))
-        return;
-      run(["python3", "-m", "venv", join(cache, "venv")], sourceFolder);
-      run([join(cache, "venv/bin/pip"), "install", "--quiet", "-r", requirements], sourceFolder);
-      copyFileSync(requirements, installedMarker);
+      if (existsSync(installedMarker) && readFileSync(installedMarker, "utf8") === wanted) return;
+      run(["python3", "-m", "venv", "--clear", join(cache, "venv")], folder);
+      run([join(cache, "venv/bin/pip"), "install", "--quiet", "-r", requirements], folder);
+      writeFileSync(installedMarker, wanted);
     },
     command: (cache) => [join(cache, "venv/bin/python"), join(sourceFolder, "python/checks.py")],
   },
