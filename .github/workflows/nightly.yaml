@@ -76,10 +76,25 @@ jobs:
         with:
           go-version: stable
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.15"
+      - run: rustup toolchain install 1.100 --profile minimal && rustup default 1.100
+      # setup-java installs no Maven, so the runner's Maven downloads the one that the Java client requires.
+      - name: Install Maven 3.10
+        working-directory: ${{ runner.temp }}
+        run: |
+          mvn -B -q dependency:copy -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory=maven
+          tar -xzf maven/*.tar.gz -C maven --strip-components=1
+          echo "$PWD/maven/bin" >> "$GITHUB_PATH"
       # GitHub promises only 14 GB of free disk. Go's caches, the images and the clusters' volumes share it.
       - name: Remove the SDKs that no step uses
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /usr/local/.ghcup
-      # The runner has the other programs, such as gcc, Java and cargo. The throwaway Kubernetes installs its own.
+      # The runner has the other programs, such as gcc. The throwaway Kubernetes installs its own.
       - run: sudo apt-get update && sudo apt-get install --yes --no-install-recommends age haproxy nginx skopeo spin strace zstd
       - run: npm ci
       - name: Run the steps
