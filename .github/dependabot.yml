@@ -25,9 +25,6 @@ updates:
         patterns: ["*"]
         update-types: [minor, patch]
     ignore:
-      # TypeScript 7 has no JavaScript API, which dependency-cruiser needs.
-      - dependency-name: typescript
-        versions: [">=7"]
       # The pinned Node changes together with its checksums and the base image.
       - dependency-name: kvorum-node
       - dependency-name: node-bin-darwin-*

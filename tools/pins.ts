@@ -54,7 +54,7 @@ export const PINS = {
   certManager: newest("cert-manager/cert-manager", "1.21.3"),
   versitygw: newest("versity/versitygw", "1.8.0"),
   /** It must support the API version that `@azure/storage-blob` sends. */
-  azurite: newest("Azure/Azurite", "3.37.0"),
+  azurite: newest("Azure/Azurite", "3.38.0"),
   /** It changes together with the checksum in `tools/programs/load-balancers.ts`. */
   envoy: newest("envoyproxy/envoy", "1.40.2"),
   /** Prometheus tags its Go module with versions of its own. */

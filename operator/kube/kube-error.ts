@@ -43,8 +43,11 @@ export class KubeError extends Error {
 }
 
 /** Checks whether an error is a `KubeError` with one of these kinds of fault. */
-export function isFault(error: unknown, ...kinds: readonly KubeFault["kind"][]): error is KubeError {
-  return error instanceof KubeError && kinds.includes(error.fault.kind);
+export function isFault<Kind extends KubeFault["kind"]>(
+  error: unknown,
+  ...kinds: readonly Kind[]
+): error is KubeError & { readonly fault: { readonly kind: Kind } } {
+  return error instanceof KubeError && kinds.some((kind) => kind === error.fault.kind);
 }
 
 /** Returns the retry delay that the server requested, if any. */

@@ -1,4 +1,5 @@
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { parseSource } from "../support/harness/parse-source.ts";
 
 /** Words that the code must not use, each with the usual term. */
 const USUAL_TERMS: readonly (readonly [pattern: string, term: string])[] = [
@@ -49,7 +50,8 @@ function passagesOf(path: string, text: string): (readonly [number, string])[] {
   if (!/\.[cm]?[jt]s$/.test(path)) {
     return [...text.matchAll(/(?:#|\/\/) .*|\/\*[^]*?\*\//g)].map((match) => [match.index, withoutCodeSpans(match[0])]);
   }
-  const file = ts.createSourceFile(path, text, ts.ScriptTarget.Latest);
+  using parsed = parseSource(path, text);
+  const file = parsed.sourceFile;
   const passages = new Map<number, string>();
   const visit = (node: ts.Node): void => {
     if (ts.isJSDoc(node)) return;

@@ -2,8 +2,8 @@ import { isBuiltin } from "node:module";
 
 /** The only packages that the npm package and the image install. They hold native code. */
 const NATIVE_MODULES = ["leveldown", "leveldown/binding.js", "@node-rs/crc32"];
-/** The optional accelerators of `ws`, which works without them. */
-const OPTIONAL_MODULES = ["bufferutil", "utf-8-validate"];
+/** `ws` works without its two accelerators. The AWS SDK only quotes the import of its native signer in an error message. */
+const OPTIONAL_MODULES = ["bufferutil", "utf-8-validate", "@aws-sdk/signature-v4-crt"];
 
 /** The forms in which bundled code loads a module by name. */
 const LOAD_PATTERNS = [

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import ts from "typescript";
+import { API, ModuleKind, SymbolFlags } from "typescript/sync";
 import { parse } from "yaml";
 import { isMapping } from "../../../server/base/is-mapping.ts";
 
@@ -83,14 +83,14 @@ async function clientLines(folder: string): Promise<readonly string[]> {
 
 /** Lists the exported types and classes with their public members. */
 function typeLines(declarations: string): readonly string[] {
-  const options = { module: ts.ModuleKind.NodeNext, noLib: true, types: [] };
-  const program = ts.createProgram([declarations], options);
-  const checker = program.getTypeChecker();
+  using compiler = new API();
+  const program = compiler.createProgram([declarations], { module: ModuleKind.NodeNext, noLib: true, types: [] });
+  const { checker } = program.getProject();
   const file = program.getSourceFile(declarations);
   const module = file && checker.getSymbolAtLocation(file);
   if (!module) throw new Error(`${declarations} declares no module`);
   return checker.getExportsOfModule(module).flatMap((exported) => {
-    const symbol = exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
+    const symbol = exported.flags & SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
     const members = checker.getPropertiesOfType(checker.getDeclaredTypeOfSymbol(symbol)).map(({ name }) => name);
     // Drop private fields. Normalize the names of symbols such as the iterator, because they contain a counter.
     const named = members.filter((name) => !name.startsWith("#")).map((name) => name.replace(/^__@(\w+)@\d+$/, "[$1]"));

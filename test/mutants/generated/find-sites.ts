@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import ts from "typescript";
+import * as ts from "typescript/ast";
+import { parseSource } from "../../support/harness/parse-source.ts";
 import { isLeftOut } from "./is-left-out.ts";
 
 /** A range of a source file. */
@@ -38,7 +39,8 @@ const CONNECTIVES = new Set([SyntaxKind.AmpersandAmpersandToken, SyntaxKind.BarB
 
 /** Returns the sites of a file, each before those that it contains. Code outside functions has none. */
 export function findSites(file: string, source: string): readonly Site[] {
-  const tree = ts.createSourceFile(file, source, ts.ScriptTarget.Latest, true);
+  using parsed = parseSource(file, source);
+  const tree = parsed.sourceFile;
   const sites: Site[] = [];
   const occurrences = new Map<string, number>();
   const visit = (node: ts.Node, isInFunction: boolean, isInLeftOut: boolean): void => {

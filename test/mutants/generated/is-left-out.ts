@@ -1,4 +1,4 @@
-import ts from "typescript";
+import * as ts from "typescript/ast";
 
 const REPORTING_CALLEE =
   /^[^(]*(?:[lL]ogger|[mM]etrics)\??\.|\.(?:inc|dec|observe)$|^(?:assert\w*|warnOf\w+|unreachable)$/;
@@ -19,7 +19,7 @@ export function isLeftOut(node: ts.Node): boolean {
 }
 
 function isText(node: ts.Node): boolean {
-  return ts.isStringLiteralLike(node) || ts.isTemplateExpression(node) || isProse(node);
+  return ts.isStringLiteralLikeNode(node) || ts.isTemplateExpression(node) || isProse(node);
 }
 
 /** Prose is text with a space, which a key or a path does not have. */
@@ -28,5 +28,5 @@ function isProse(node: ts.Node): boolean {
     return node.operatorToken.kind === ts.SyntaxKind.PlusToken && (isProse(node.left) || isProse(node.right));
   if (ts.isTemplateExpression(node))
     return [node.head, ...node.templateSpans.map(({ literal }) => literal)].some(({ text }) => text.includes(" "));
-  return ts.isStringLiteralLike(node) && node.text.includes(" ");
+  return ts.isStringLiteralLikeNode(node) && node.text.includes(" ");
 }

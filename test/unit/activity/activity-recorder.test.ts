@@ -16,9 +16,9 @@ const heapBytes = async () => {
 
 const name = (id) => Buffer.alloc(10_000, `ä${id}`).toString();
 
-test("a sketch keeps every subject above its share, and never overstates one", () => {
+test("a sketch keeps every subject above its share, and never overstates one", async () => {
   const additions = fc.array(fc.tuple(fc.nat(30), fc.integer({ min: 1, max: 50 })), { maxLength: 300, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(additions, (all) => {
       const [sketch, exact] = [new HeavyHitters(8), new Map<string, number>()];
       for (const [id, weight] of all) {

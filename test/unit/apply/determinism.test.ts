@@ -82,8 +82,8 @@ function replicatedChanges({ changes }) {
   return changes?.map((change) => ({ ...change, handle: undefined }));
 }
 
-test("members that apply the same entries have the same state despite local flushes, restarts and compactions", () => {
-  fc.assert(
+test("members that apply the same entries have the same state despite local flushes, restarts and compactions", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(request, localEvent, fc.boolean()), { maxLength: 50 }), (steps) => {
       let leader = new TestMachine();
       let follower = new TestMachine({ valueCacheBytes: 0 });

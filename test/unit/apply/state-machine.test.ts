@@ -780,9 +780,9 @@ describe("alarms and quota", () => {
     }
   });
 
-  test("the size is the same after every restart, however the store has grown and shrunk", () => {
+  test("the size is the same after every restart, however the store has grown and shrunk", async () => {
     const step = fc.constantFrom("put", "put", "compact", "defragment", "flush", "restart");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30, size: "max" }), (steps) => {
         member = new TestMachine();
         for (const kind of [...steps, "restart"]) {

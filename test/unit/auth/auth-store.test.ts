@@ -331,7 +331,7 @@ test("loads etcd's rows and writes them back byte for byte", () => {
   }
 });
 
-test("the state survives a restart after any sequence of operations", () => {
+test("the state survives a restart after any sequence of operations", async () => {
   const name = fc.constantFrom("root", "u", "v");
   const role = fc.constantFrom("root", "r", "s");
   const step = fc.oneof(
@@ -357,7 +357,7 @@ test("the state survives a restart after any sequence of operations", () => {
     fc.constant(() => store.enable()),
     fc.constant(() => store.disable()),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       buffer = new WriteBuffer();
       rows = new Map();

@@ -76,11 +76,11 @@ function contains({ key, end }: StringRange, name: string): boolean {
   return name >= key && (end === "\0" || name < end);
 }
 
-test("a request is covered if and only if some permission grants each of its keys", () => {
+test("a request is covered if and only if some permission grants each of its keys", async () => {
   const key = fc.string({ unit: fc.constantFrom(...LETTERS), minLength: 1, maxLength: 2 });
   const range = fc.record({ key, end: fc.oneof(key, fc.constantFrom("", "\0")) });
   const universe = allKeys();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 6 }), range, (granted, requested) => {
       const ranges = new PermissionRanges(granted.map(({ key: from, end }) => keys(from, end)));
       const isGranted = (name: string): boolean => granted.some((permission) => contains(permission, name));

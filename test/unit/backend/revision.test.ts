@@ -5,8 +5,8 @@ import { decodeRevision, encodeRevision, rowKey } from "../../../server/backend/
 
 const revision = fc.record({ main: fc.maxSafeNat(), sub: fc.maxSafeNat(), isTombstone: fc.boolean() });
 
-test("revisions round-trip through their row keys, which sort in revision order", () => {
-  fc.assert(
+test("revisions round-trip through their row keys, which sort in revision order", async () => {
+  await fc.assert(
     fc.property(revision, revision, (a, b) => {
       const [rowA, rowB] = [a, b].map((r) => encodeRevision(r.main, r.sub, r.isTombstone));
       expect(decodeRevision(rowA!)).toEqual(a);

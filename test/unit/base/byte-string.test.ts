@@ -5,8 +5,8 @@ import { compareBytes } from "../../../server/base/bytes.ts";
 
 const array = fc.uint8Array({ maxLength: 40 });
 
-test("short and long byte arrays round-trip through a byte string", () => {
-  fc.assert(
+test("short and long byte arrays round-trip through a byte string", async () => {
+  await fc.assert(
     fc.property(array, (bytes) => {
       expect(bytesOf(byteString(bytes))).toEqual(bytes);
     }),
@@ -15,8 +15,8 @@ test("short and long byte arrays round-trip through a byte string", () => {
   expect(bytesOf(byteString(long))).toEqual(long);
 });
 
-test("byte strings sort in byte order", () => {
-  fc.assert(
+test("byte strings sort in byte order", async () => {
+  await fc.assert(
     fc.property(array, array, (a, b) => {
       expect(byteString(a) < byteString(b)).toBe(compareBytes(a, b) < 0);
     }),

@@ -4,8 +4,8 @@ import { compareBytes, concatBytes, equalBytes, isZero } from "../../../server/b
 
 const shortBytes = fc.uint8Array({ maxLength: 4, max: 3 });
 
-test("compareBytes and equalBytes agree with Buffer.compare", () => {
-  fc.assert(
+test("compareBytes and equalBytes agree with Buffer.compare", async () => {
+  await fc.assert(
     fc.property(shortBytes, shortBytes, (a, b) => {
       expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(a, b));
       expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0);
@@ -13,8 +13,8 @@ test("compareBytes and equalBytes agree with Buffer.compare", () => {
   );
 });
 
-test("concatBytes joins all parts in order", () => {
-  fc.assert(
+test("concatBytes joins all parts in order", async () => {
+  await fc.assert(
     fc.property(fc.array(shortBytes), (parts) => {
       expect(concatBytes(parts)).toEqual(new Uint8Array(Buffer.concat(parts)));
     }),

@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { Crc32cStream } from "../../../server/base/crc32c-stream.ts";
 import { crc32c } from "../../../server/base/crc32c.ts";
 
-test("the checksum of a stream is that of its parts together, whenever it is read", () => {
+test("the checksum of a stream is that of its parts together, whenever it is read", async () => {
   const part = fc.tuple(fc.constantFrom(0, 1, 17, 2047, 2048, 2048, 2048, 2049, 20_000), fc.nat(20));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 60, size: "max" }), (parts) => {
       const stream = new Crc32cStream();
       let expected = 0;

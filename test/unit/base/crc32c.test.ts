@@ -22,8 +22,8 @@ test.each([0, 1, 255, 256, 10_240, 65_536, 1_572_864, 2 ** 24 + 3])(
   },
 );
 
-test("any split of the input gives the same checksum as the bitwise definition", () => {
-  fc.assert(
+test("any split of the input gives the same checksum as the bitwise definition", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), fc.nat(100), (bytes, a, b) => {
       const [from, to] = [Math.min(a, b, bytes.length), Math.min(Math.max(a, b), bytes.length)];
       const inParts = crc32c(bytes.subarray(to), crc32c(bytes, crc32c(bytes, 0, 0, from), from, to));

@@ -11,20 +11,20 @@ function flipped(bytes: Uint8Array, ...bits: readonly number[]): Uint8Array {
   return copy;
 }
 
-test("any one flipped bit is corrected", () => {
+test("any one flipped bit is corrected", async () => {
   const property = fc.property(anyBytes, fc.nat(), (bytes, bit) => {
     const damaged = flipped(bytes, bit % (bytes.length * 8));
     expect(correctFlippedBit(damaged, crc32c(bytes))).toBe(true);
     expect(damaged).toEqual(bytes);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test("two flipped bits are never taken for one", () => {
+test("two flipped bits are never taken for one", async () => {
   const property = fc.property(anyBytes, fc.nat(), fc.nat(), (bytes, ...numbers) => {
     const bits = numbers.map((number) => number % (bytes.length * 8));
     fc.pre(bits[0] !== bits[1]);
     expect(correctFlippedBit(flipped(bytes, ...bits), crc32c(bytes))).toBe(false);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

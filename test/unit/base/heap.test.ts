@@ -2,8 +2,8 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Heap } from "../../../server/base/heap.ts";
 
-test("pops items in sorted order", () => {
-  fc.assert(
+test("pops items in sorted order", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer()), (pushed) => {
       const heap = new Heap<number>((a, b) => a < b);
       for (const item of pushed) heap.push(item);

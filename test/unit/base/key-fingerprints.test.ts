@@ -2,8 +2,8 @@ import { array, assert, property, uint8Array } from "fast-check";
 import { expect, test } from "vitest";
 import { KeyFingerprints } from "../../../server/base/key-fingerprints.ts";
 
-test("has no false negatives", () => {
-  assert(
+test("has no false negatives", async () => {
+  await assert(
     property(array(uint8Array({ maxLength: 3 }), { maxLength: 500 }), (keys) => {
       const fingerprints = new KeyFingerprints();
       const added = new Set<string>();

@@ -9,9 +9,9 @@ function sorted(entries: Iterable<readonly [string, number]>) {
   return [...entries].toSorted(([, a], [, b]) => a - b);
 }
 
-test("a LargeMap behaves like a plain Map", () => {
+test("a LargeMap behaves like a plain Map", async () => {
   const step = tuple(constantFrom("set", "set", "delete"), constantFrom(...KEYS));
-  assert(
+  await assert(
     property(array(step, { maxLength: 200, size: "max" }), (steps) => {
       const [large, plain] = [new LargeMap<number>(4), new Map<string, number>()];
       for (const [index, [kind, key]] of steps.entries()) {

@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import { runToCompletion } from "../../../server/base/slices.ts";
 import { sortInSlices } from "../../../server/base/sort-in-slices.ts";
 
-test("sorts like toSorted, and is stable", () => {
+test("sorts like toSorted, and is stable", async () => {
   const item = fc.record({ rank: fc.integer({ min: 0, max: 50 }), id: fc.integer() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(item, { maxLength: 9000, size: "max" }), (items) => {
       expect(runToCompletion(sortInSlices(items, byRank))).toEqual(items.toSorted(byRank));
     }),

@@ -18,8 +18,8 @@ function entries(map: SortedMap<number>, from: string, to: string | undefined, l
   return found;
 }
 
-test("a sorted map behaves like a plain map whose entries are sorted", () => {
-  fc.assert(
+test("a sorted map behaves like a plain map whose entries are sorted", async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 1200 }),
       key,

@@ -13,9 +13,9 @@ test.each([
   expect(bytes.toString("latin1")).toBe(prefix);
 });
 
-test("a key is in the range if and only if it starts with the prefix", () => {
+test("a key is in the range if and only if it starts with the prefix", async () => {
   const bytes = fc.uint8Array({ maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, bytes, (prefix, key) => {
       const end = prefixEnd(prefix);
       const isUnbounded = end.length === 1 && end[0] === 0;

@@ -10,8 +10,8 @@ const piece = fc.oneof(
   fc.constantFrom("edb280", "e08080", "f4908080", "efbbbf").map((hex) => Buffer.from(hex, "hex")),
 );
 
-test("any bytes survive the way through a string, and UTF-8 becomes its own text", () => {
-  fc.assert(
+test("any bytes survive the way through a string, and UTF-8 becomes its own text", async () => {
+  await fc.assert(
     fc.property(fc.array(piece), (pieces) => {
       const bytes = Buffer.concat(pieces);
       expect(Buffer.from(encodeText(decodeText(bytes)))).toEqual(bytes);

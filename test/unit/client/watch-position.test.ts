@@ -31,7 +31,7 @@ test.each<readonly [what: string, response: Fields, fromNowOn: bigint, from11: b
   expect(nextRevisionAfter(response, 50n)).toBe(from50);
 });
 
-test("the resume revision never decreases", () => {
+test("the resume revision never decreases", async () => {
   const response = record({
     revision: bigInt({ min: 0n, max: 60n }),
     revisions: array(bigInt({ min: 1n, max: 60n }), { maxLength: 3 }),
@@ -40,7 +40,7 @@ test("the resume revision never decreases", () => {
     fragment: boolean(),
     compacted: integer({ min: 0, max: 1 }),
   });
-  assert(
+  await assert(
     property(array(response), bigInt({ min: 0n, max: 60n }), (responses, start) => {
       let next = start;
       for (const { revision, revisions, compacted, ...rest } of responses) {

@@ -24,9 +24,9 @@ test.each<[string, readonly string[]]>([
   expect(split([text])).toEqual(expected);
 });
 
-test("returns the same values wherever the chunk boundaries are", () => {
+test("returns the same values wherever the chunk boundaries are", async () => {
   const value = fc.oneof(fc.object({ maxDepth: 2 }), fc.array(fc.string()));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(value, { maxLength: 4 }), fc.array(fc.nat(200), { maxLength: 6 }), (values, cuts) => {
       const texts = values.map((item) => JSON.stringify(item));
       const whole = texts.join("\n");

@@ -30,8 +30,8 @@ describe("WebSocket frame reader", () => {
     expect(read(maskedFrame(Opcode.Text, Buffer.from(value)))).toEqual([text(value)]);
   });
 
-  test("returns the same messages wherever the chunk boundaries are", () => {
-    fc.assert(
+  test("returns the same messages wherever the chunk boundaries are", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.string(), { maxLength: 4 }),
         fc.array(fc.nat(200), { maxLength: 6 }),

@@ -167,7 +167,7 @@ test("accepts padding, priorities, unknown frames and settings, trailers and an 
   expect(client.connection.isFinished).toBe(false);
 });
 
-test("produces the same events and responses wherever the input is split", () => {
+test("produces the same events and responses wherever the input is split", async () => {
   const body = text("x".repeat(300));
   const input = concatBytes([
     GREETING,
@@ -196,7 +196,7 @@ test("produces the same events and responses wherever the input is split", () =>
   };
   const expected = run([]);
   expect(expected).toMatchObject({ events: expect.arrayContaining(["request 5 /a", "reset 5"]) as unknown });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.integer({ min: 0, max: input.length }), { maxLength: 60 }), (splitOffsets) => {
       expect(run(splitOffsets)).toEqual(expected);
     }),

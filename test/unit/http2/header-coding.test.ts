@@ -134,7 +134,7 @@ test.each([
   );
 });
 
-test("headers survive a round trip while the peer changes its table size limit", () => {
+test("headers survive a round trip while the peer changes its table size limit", async () => {
   const text = fc.uint8Array({ minLength: 1, maxLength: 200 }).map(byteString);
   const frequent = [frequentField("content-type", "application/grpc"), frequentField("grpc-status", "0")];
   const field = fc.oneof(
@@ -150,7 +150,7 @@ test("headers survive a round trip while the peer changes its table size limit",
     fields: fc.oneof(fc.constantFrom(...responseHeaders), fc.array(field) as fc.Arbitrary<readonly HeaderField[]>),
     tableBytes: fc.constantFrom(undefined, 0, 60, 100, 4096, 10_000),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step), (steps) => {
       const encoder = new HeaderEncoder();
       const decoder = new HeaderDecoder(MAX_HEADER_LIST_BYTES);

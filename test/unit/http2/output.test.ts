@@ -35,14 +35,14 @@ test("merges consecutive small chunks of a stream into one frame", () => {
   ]);
 });
 
-test("for any sequence of writes and flushes, each stream's bytes arrive complete, in order and within the frame size limit", () => {
+test("for any sequence of writes and flushes, each stream's bytes arrive complete, in order and within the frame size limit", async () => {
   const size = fc.oneof(fc.nat(20), fc.constantFrom(0, 4095, 4096, 4097, MAX_FRAME_BYTES), fc.nat(MAX_FRAME_BYTES));
   const step = fc.oneof(
     { weight: 8, arbitrary: fc.record({ stream: fc.constantFrom(1, 3), size }) },
     { weight: 1, arbitrary: fc.constant("window" as const) },
     { weight: 1, arbitrary: fc.constant("take" as const) },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const output = new Output();
       const taken: Uint8Array[] = [];

@@ -6,8 +6,8 @@ import { StreamTable } from "../../../server/http2/stream-table.ts";
 /** A small set of stream IDs, many of which map to the same slot of the table. The set includes even IDs. */
 const ids = fc.tuple(fc.nat(3), fc.constantFrom(0, 64, 128, 2 ** 31 - 64)).map(([low, high]) => high + low);
 
-test("the stream table behaves like a Map", () => {
-  fc.assert(
+test("the stream table behaves like a Map", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), ids), { size: "large" }), (steps) => {
       const [table, model] = [new StreamTable<never>(), new Map<number, Stream<never>>()];
       for (const [isAdded, id] of steps) {

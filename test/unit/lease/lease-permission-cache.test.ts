@@ -45,13 +45,13 @@ describe("the check that a user may write all keys of a lease", () => {
     expect(() => cache.check(keys, "alice", check)).toThrow("refused");
   });
 
-  test("the cached check agrees with a check of all keys after any sequence of attachments and detachments", () => {
+  test("the cached check agrees with a check of all keys after any sequence of attachments and detachments", async () => {
     const step = fc.record({
       what: fc.constantFrom("attach", "detach", "check"),
       key: fc.constantFrom("a1", "a2", "a3", "x1", "x2"),
       user: fc.constantFrom(...Array.from({ length: 10 }, (_, i) => `user${String(i)}`)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const keys = new Set<string>();
         const cache = new LeasePermissionCache();

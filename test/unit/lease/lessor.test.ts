@@ -172,14 +172,14 @@ describe("expiry", () => {
     expect(lessor.expired(1e9, 5000)).toEqual(listed);
   });
 
-  test("the expiry queue agrees with a simple model for any sequence of grants, renewals and revocations", () => {
+  test("the expiry queue agrees with a simple model for any sequence of grants, renewals and revocations", async () => {
     const id = fc.bigInt({ min: 1n, max: 20n });
     const step = fc.oneof(
       fc.record({ kind: fc.constant("grant" as const), id, ttl: fc.integer({ min: 2, max: 9 }) }),
       fc.record({ kind: fc.constantFrom("renew" as const, "revoke" as const), id, ttl: fc.constant(0) }),
       fc.record({ kind: fc.constant("wait" as const), id, ttl: fc.integer({ min: 0, max: 5 }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200, size: "max" }), (steps) => {
         const subject = newLessor();
         subject.promote(0, 0);

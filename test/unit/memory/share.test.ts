@@ -113,7 +113,7 @@ test("calls that reserve a request and then a response in steps all finish, with
   const size = fc.oneof(fc.nat(SMALL_BYTES), fc.nat(6 * MB));
   const call = fc.record({ connection: fc.nat(4), request: size, parts: fc.array(size, { maxLength: 5 }) });
   await fc.assert(
-    fc.asyncProperty(fc.array(call, { maxLength: 20 }), fc.integer({ min: 1, max: 10 * MB }), async (calls, bytes) => {
+    fc.property(fc.array(call, { maxLength: 20 }), fc.integer({ min: 1, max: 10 * MB }), async (calls, bytes) => {
       const { memory, connect } = testMemory({ requestBytes: bytes, responseBytes: bytes });
       const connections = ["a", "a", "a", "b", "c"].map((host) => connect(host));
       const held = new Map();

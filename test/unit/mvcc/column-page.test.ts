@@ -4,9 +4,9 @@ import { BLOCK_KEYS, ColumnPages } from "../../../server/mvcc/column-page.ts";
 
 const PAGE_BLOCKS = 32;
 
-test("no two blocks share columns, a page is added only if all are full, and an empty page is dropped", () => {
+test("no two blocks share columns, a page is added only if all are full, and an empty page is dropped", async () => {
   const runs = fc.array(fc.record({ takes: fc.nat(40), releases: fc.array(fc.nat(), { maxLength: 50, size: "max" }) }));
-  fc.assert(
+  await fc.assert(
     fc.property(runs, (steps) => {
       const [pages, blocks, seen] = [new ColumnPages(), [], new Set()];
       for (const { takes, releases } of steps) {

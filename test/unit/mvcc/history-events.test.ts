@@ -55,7 +55,7 @@ function replay(readers, batches) {
   return [...batches.flatMap((rows) => [...history.addRows(rows)]), ...history.finish()].length;
 }
 
-test("each reader gets its own events from its first revision on, in one list per revision", () => {
+test("each reader gets its own events from its first revision on, in one list per revision", async () => {
   const key = fc.constantFrom("a", "b", "c");
   const revisions = fc.array(fc.array(fc.tuple(key, fc.boolean()), { minLength: 1, maxLength: 3 }), { maxLength: 5 });
   const end = fc.constantFrom("", "c");
@@ -68,7 +68,7 @@ test("each reader gets its own events from its first revision on, in one list pe
       minRevision: fc.nat(6),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(revisions, targets, fc.nat(15), (changes, watches, split) => {
       const rows = changes.flatMap((list, n) => list.map((change, sub) => rowOf(n + 2, sub, ...change)));
       const readers = watches.map(readerOf);

@@ -18,9 +18,9 @@ const savedKey = fc.record({
   versions: fc.array(version, { maxLength: 3 }),
 });
 
-test("saved keys are read back exactly, also after the writer has begun the next page", () => {
+test("saved keys are read back exactly, also after the writer has begun the next page", async () => {
   const writer = new IndexPageWriter();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(savedKey, { maxLength: 3 }), { maxLength: 3 }), (groups) => {
       const pages = groups.map((keys) => {
         for (const key of keys) writer.add(key);

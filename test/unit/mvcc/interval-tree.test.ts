@@ -6,8 +6,8 @@ import { IntervalTree } from "../../../server/mvcc/interval-tree.ts";
 const name = fc.string({ minLength: 0, maxLength: 2, unit: fc.constantFrom("a", "b", "c", "d") });
 const interval = fc.tuple(name, fc.option(name, { nil: undefined }));
 
-test("a stabbing query finds exactly the intervals that contain the key, after any additions and removals", () => {
-  fc.assert(
+test("a stabbing query finds exactly the intervals that contain the key, after any additions and removals", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), interval), { maxLength: 150 }), name, (steps, key) => {
       const tree = new IntervalTree<string>();
       const model = new Map<string, [string, string | undefined]>();

@@ -2,10 +2,10 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { KeepSet } from "../../../server/mvcc/hash.ts";
 
-test("a keep set (the revisions that a compaction retains) contains exactly the added revisions up to its compact revision", () => {
+test("a keep set (the revisions that a compaction retains) contains exactly the added revisions up to its compact revision", async () => {
   const base = fc.constantFrom(0, 2 ** 31 - 30, 2 ** 50);
   const revision = fc.tuple(fc.nat(70), fc.oneof(fc.constant(0), fc.nat(70), fc.constant(40_000)));
-  fc.assert(
+  await fc.assert(
     fc.property(base, fc.array(revision, { maxLength: 200, size: "max" }), (first, added) => {
       const keep = new KeepSet(first + 60);
       for (const [main, sub] of added) keep.add(first + main, sub);

@@ -36,9 +36,9 @@ function memberWith(count) {
   return member;
 }
 
-test("the index gives the same bytes as the records", () => {
+test("the index gives the same bytes as the records", async () => {
   const writes = fc.array(fc.tuple(key, fc.option(fc.string())), { maxLength: 14 });
-  fc.assert(
+  await fc.assert(
     fc.property(writes, request, (history, init) => {
       const member = new TestMachine();
       for (const [name, value] of history) {

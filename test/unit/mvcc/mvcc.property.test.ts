@@ -138,8 +138,8 @@ function formatEvent(event: Event): string {
   return `${event.kv?.modRevision} ${event.type === Event_EventType.DELETE ? "DELETE" : "PUT"} ${text(event.kv?.key)}`;
 }
 
-test("reads at every revision match a model that replays the whole history", () => {
-  fc.assert(
+test("reads at every revision match a model that replays the whole history", async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 40 }),
       range,
@@ -155,8 +155,8 @@ test("reads at every revision match a model that replays the whole history", () 
   );
 });
 
-test("flushing and restarting at any point changes neither rows nor hashes", () => {
-  fc.assert(
+test("flushing and restarting at any point changes neither rows nor hashes", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let interrupted = new TestMachine();
       const baseline = new TestMachine();
@@ -174,8 +174,8 @@ test("flushing and restarting at any point changes neither rows nor hashes", () 
   );
 });
 
-test("live events and events read from history both match the model", () => {
-  fc.assert(
+test("live events and events read from history both match the model", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.integer({ min: 1, max: 20 }), (steps, from) => {
       let machine = new TestMachine();
       const model = new KeyValueModel();

@@ -37,7 +37,7 @@ test.each(["main", "createRevision", "version"])(
   },
 );
 
-test("every key keeps its history through growth, drops, copies and trims", () => {
+test("every key keeps its history through growth, drops, copies and trims", async () => {
   const slot = fc.constantFrom(0, 1, 2, BLOCK_KEYS - 1);
   const step = fc.oneof(
     fc.record({ slot, pushes: fc.nat(40), leap: fc.constantFrom(1, 1, 1, 1, 2 ** 31) }),
@@ -45,7 +45,7 @@ test("every key keeps its history through growth, drops, copies and trims", () =
     fc.constantFrom({ copy: "trim" }, { copy: "reverse" }, { copy: "pack" }),
   );
   const slots = Uint8Array.from({ length: BLOCK_KEYS }, (_, n) => n);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 25, size: "max" }), (steps) => {
       let [past, model, main] = [new PastVersions(), Array.from(slots, () => []), 0];
       for (const each of steps) {

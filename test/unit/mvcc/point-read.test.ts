@@ -23,9 +23,9 @@ const request = fc.record({
   maxCreateRevision: revision,
 });
 
-test("the fast path for single-key reads encodes the same bytes as the general range path", () => {
+test("the fast path for single-key reads encodes the same bytes as the general range path", async () => {
   const writes = fc.array(fc.tuple(key, fc.option(fc.string())), { maxLength: 10 });
-  fc.assert(
+  await fc.assert(
     fc.property(writes, request, (history, init) => {
       const member = new TestMachine();
       for (const [name, value] of history) {

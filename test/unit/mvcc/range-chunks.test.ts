@@ -41,7 +41,7 @@ function responseFields({ header, kvs, more, count }: RangeResponse): unknown {
 
 const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
 
-test("the merged chunks equal the Range response, despite concurrent writes", () => {
+test("the merged chunks equal the Range response, despite concurrent writes", async () => {
   const operation = fc.record({
     key: fc.integer({ min: 0, max: 20 }),
     size: fc.constantFrom(-1, 3, 400_000, 1_500_000),
@@ -52,7 +52,7 @@ test("the merged chunks equal the Range response, despite concurrent writes", ()
     countOnly: fc.boolean(),
     revision: fc.integer({ min: -1, max: 8 }).map(BigInt),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(operation, { minLength: 8, maxLength: 30 }), request, (operations, init) => {
       const member = new TestMachine();
       const write = ({ key, size }: { readonly key: number; readonly size: number }): void => {

@@ -18,13 +18,13 @@ const KEY_COUNT = 16_000;
 const member = new TestMachine();
 for (let i = 0; i < KEY_COUNT * 1.25; i++) member.put(String((i * 7919) % KEY_COUNT).padStart(5, "0"), "v");
 
-test("a sorted range with a limit is a prefix of the same range without one", () => {
+test("a sorted range with a limit is a prefix of the same range without one", async () => {
   const request = fc.record({
     sortOrder: fc.constantFrom(SortOrder.ASCEND, SortOrder.DESCEND),
     sortTarget: fc.constantFrom(SortTarget.KEY, SortTarget.VERSION, SortTarget.CREATE, SortTarget.MOD),
     minModRevision: fc.constantFrom(0n, 9000n, 19_999n),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(request, fc.constantFrom(1, 3, 100, 2499, 4000, KEY_COUNT), (init, limit) => {
       const plan = (maxKeys: number) =>
         member.run(

@@ -47,8 +47,8 @@ const frame = fc
   );
 
 describe("a range response", () => {
-  test("decoded records keep no larger buffer in memory", () => {
-    fc.assert(
+  test("decoded records keep no larger buffer in memory", async () => {
+    await fc.assert(
       fc.property(frame, record, (rangeFrame, bytes) => {
         const [{ key }] = new RangeWireResponse({ ...rangeFrame, strip: undefined }, [bytes]).kvs;
         expect(key.buffer.byteLength).toBe(bytes.length);
@@ -56,8 +56,8 @@ describe("a range response", () => {
     );
   });
 
-  test("a response that is completed in its buffer has the same bytes as a copied one", () => {
-    fc.assert(
+  test("a response that is completed in its buffer has the same bytes as a copied one", async () => {
+    await fc.assert(
       fc.property(frame, fc.array(record), (anyFrame, records) => {
         const rangeFrame = { ...anyFrame, strip: undefined };
         const buffer = new RangeResponseBuffer(recordsSize(records));
@@ -69,8 +69,8 @@ describe("a range response", () => {
     );
   });
 
-  test("a range response encodes to the same bytes as with the generated codec", () => {
-    fc.assert(
+  test("a range response encodes to the same bytes as with the generated codec", async () => {
+    await fc.assert(
       fc.property(frame, fc.array(record, { maxLength: 30 }), (rangeFrame, records) => {
         const kvs = records.map((bytes) => {
           const kv = decodeRecord(bytes);

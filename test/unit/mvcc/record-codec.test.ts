@@ -15,8 +15,8 @@ const counter = fc.oneof(fc.integer({ min: 0, max: 300 }), fc.maxSafeNat());
 const array = fc.uint8Array({ maxLength: 200 });
 const lease = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
 
-test("a record encodes to the same bytes as with the generated codec, and round-trips", () => {
-  fc.assert(
+test("a record encodes to the same bytes as with the generated codec, and round-trips", async () => {
+  await fc.assert(
     fc.property(
       array,
       array,
@@ -53,8 +53,8 @@ test("the empty record that a revision bump leaves behind decodes to an empty me
   expect(decodeRecord(new Uint8Array())).toEqual(create(KeyValueSchema));
 });
 
-test("withoutValue returns the same record with an empty value", () => {
-  fc.assert(
+test("withoutValue returns the same record with an empty value", async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ minLength: 1 }),
       fc.uint8Array({ maxLength: 300 }),

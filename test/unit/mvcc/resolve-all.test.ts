@@ -19,10 +19,10 @@ function run(scripts) {
   return { results: step.value, requests };
 }
 
-test("each response gets its own records and its reservations", () => {
+test("each response gets its own records and its reservations", async () => {
   const fetch = fc.array(fc.record({ main: fc.nat(), rowBytes: fc.nat(100_000) }), { minLength: 1, maxLength: 4 });
   const steps = fc.array(fc.oneof(fc.constant(undefined), fc.nat(), fetch), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.option(steps)), (scripts) => {
       const { results, requests } = run(scripts);
       expect(results).toEqual(

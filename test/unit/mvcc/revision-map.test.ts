@@ -3,11 +3,11 @@ import { expect, test } from "vitest";
 import { Doorkeeper } from "../../../server/mvcc/doorkeeper.ts";
 import { RevisionMap } from "../../../server/mvcc/revision-map.ts";
 
-test("revisions never collide, however large their main and sub revisions are", () => {
+test("revisions never collide, however large their main and sub revisions are", async () => {
   const mains = [1, 2, 2 ** 32 + 1, 2 ** 43 - 2, 2 ** 43 - 1, 2 ** 43, Number.MAX_SAFE_INTEGER];
   const revisions = mains.flatMap((main) => [0, 1, 1023, 1024, 1025].map((sub) => [main, sub]));
   const changes = fc.array(fc.tuple(fc.nat(revisions.length - 1), fc.boolean()), { maxLength: 100, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (steps) => {
       const [map, model] = [new RevisionMap(), revisions.map(() => undefined)];
       for (const [value, [position, isSet]] of steps.entries()) {

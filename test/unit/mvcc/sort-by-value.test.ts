@@ -11,10 +11,10 @@ function* fetched(records) {
   return records;
 }
 
-test("dropping records as they arrive gives the start of a stable sort", () => {
+test("dropping records as they arrive gives the start of a stable sort", async () => {
   const values = fc.array(fc.array(fc.uint8Array({ maxLength: 2, max: 2 })));
   const limit = fc.constantFrom(1, 2, 5, Infinity);
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.constantFrom("ascending", "descending"), limit, (valueBatches, direction, count) => {
       const batches = valueBatches.map((batch, n) =>
         batch.map((value, m) => encodeRecord(Uint8Array.of(n, m), value, METADATA)),

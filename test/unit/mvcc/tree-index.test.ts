@@ -199,8 +199,8 @@ function applyStep(pair: IndexPair, action: Step): void {
   }
 }
 
-test("the index reads, counts, scans and compacts like a sorted map of lists", () => {
-  fc.assert(
+test("the index reads, counts, scans and compacts like a sorted map of lists", async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { maxLength: 60 }),
       fc.tuple(key, fc.option(key, { nil: undefined })),

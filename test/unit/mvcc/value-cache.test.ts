@@ -35,9 +35,9 @@ test("each change of a large transaction is found under its own revision", () =>
   expect([cache.get(5, 1025), cache.get(7, 1024)]).toEqual([undefined, undefined]);
 });
 
-test("records are found regardless of their insertion order and their offset in a buffer", () => {
+test("records are found regardless of their insertion order and their offset in a buffer", async () => {
   const revision = fc.tuple(fc.nat(60), fc.nat(3));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(revision, { maxLength: 300, size: "max" }), fc.boolean(), (generated, isInOrder) => {
       const revisions = isInOrder ? generated.toSorted((a, b) => a[0] - b[0] || a[1] - b[1]) : generated;
       const cache = new ValueCache(1_000_000);

@@ -82,7 +82,7 @@ function fill(under: string): RequestInit {
   return { txn: { success: puts.map((value) => ({ request: { case: "requestPut" as const, value } })) } };
 }
 
-test("the totals equal a full scan after any writes, compactions, restarts, snapshots and policy changes", () => {
+test("the totals equal a full scan after any writes, compactions, restarts, snapshots and policy changes", async () => {
   let stepsDuringCounts = 0;
   const property = fc.property(policy, fc.array(step, { minLength: 10, maxLength: 30 }), (first, steps) => {
     let [member, active, wanted] = [new TestMachine(), new ActivePolicy(), first];
@@ -108,11 +108,11 @@ test("the totals equal a full scan after any writes, compactions, restarts, snap
     while (!active.isCurrent(wanted, member.machine.mvcc)) poll();
     expect(countedUsage(active)).toEqual(scannedUsage(member, wanted));
   });
-  fc.assert(property, { numRuns: 80 });
+  await fc.assert(property, { numRuns: 80 });
   expect(stepsDuringCounts).toBeGreaterThan(10);
 });
 
-test("a range has the accounts of all keys in it, and of no prefix that lies outside it", () => {
+test("a range has the accounts of all keys in it, and of no prefix that lies outside it", async () => {
   const property = fc.property(
     policy,
     fc.array(key),
@@ -129,7 +129,7 @@ test("a range has the accounts of all keys in it, and of no prefix that lies out
       expect(found.filter((name) => !overlaps(name.replace(/\*$/, "")))).toEqual([]);
     },
   );
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
 test("tenants beyond the maximum share an account until enough others have left", () => {

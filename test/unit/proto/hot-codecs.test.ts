@@ -53,8 +53,8 @@ const origin = fc.record({
   authRevision: fc.oneof(fc.constant(0n), uint64),
 });
 
-test("the fast codecs for puts, ranges and headers match the generated codecs byte for byte", () => {
-  fc.assert(
+test("the fast codecs for puts, ranges and headers match the generated codecs byte for byte", async () => {
+  await fc.assert(
     fc.property(put, header, range, origin, (putInit, headerInit, rangeInit, { id, ...user }) => {
       const message = create(PutRequestSchema, putInit);
       expect(decodePut(toBinary(PutRequestSchema, message))).toEqual(message);
@@ -152,9 +152,9 @@ function nestingDepth({ success, failure }: TxnRequest): number {
   return 1 + Math.max(0, ...inner);
 }
 
-test("the fast codec for transactions matches the generated codec byte for byte", () => {
+test("the fast codec for transactions matches the generated codec byte for byte", async () => {
   const counts = { flat: 0, nested: 0, tooDeep: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(anyTxn(3), fc.integer({ min: 0, max: 9 }), uint64, (init, wrappers, id) => {
       const user = { username: "root", authRevision: 3n };
       const message = create(TxnRequestSchema, wrapInTxns(init, wrappers));
@@ -227,8 +227,8 @@ const watchResponse = fc.record({
   events: fc.array(event, { maxLength: 4 }),
 });
 
-test("watch responses encode to the same bytes as with the generated codec, including when encoded twice", () => {
-  fc.assert(
+test("watch responses encode to the same bytes as with the generated codec, including when encoded twice", async () => {
+  await fc.assert(
     fc.property(watchResponse, (init) => {
       const response = create(WatchResponseSchema, init);
       const expected = toBinary(WatchResponseSchema, response);
@@ -251,14 +251,14 @@ test("watch responses encode to the same bytes as with the generated codec, incl
   );
 });
 
-test("decodeTxn accepts and rejects arbitrary bytes exactly as the generic decoder does", () => {
+test("decodeTxn accepts and rejects arbitrary bytes exactly as the generic decoder does", async () => {
   const field = fc.tuple(fc.constantFrom(0x0a, 0x12, 0x1a, 0x20, 0x28, 0x30, 0x3a, 0x08, 0x10, 0x22), fc.nat(5));
   const inner = fc.array(field, { maxLength: 4 }).map((fields) => fields.flatMap(([tag, value]) => [tag, value]));
   const part = fc.tuple(
     fc.constantFrom(0x0a, 0x12, 0x1a, 0x22),
     fc.array(fc.tuple(fc.constantFrom(0x0a, 0x12, 0x1a), inner)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 3 }), (parts) => {
       const input = Uint8Array.from(
         parts.flatMap(([tag, nested]) => {
@@ -272,10 +272,10 @@ test("decodeTxn accepts and rejects arbitrary bytes exactly as the generic decod
   );
 });
 
-test("the fast decoders agree with the generic decoder on arbitrary bytes, including unknown and truncated fields", () => {
+test("the fast decoders agree with the generic decoder on arbitrary bytes, including unknown and truncated fields", async () => {
   const tags = fc.constantFrom(0x0a, 0x12, 0x18, 0x20, 0x28, 0x30, 0x38, 0x40, 0x08, 0x7a, 0x01);
   const fields = fc.array(fc.tuple(tags, fc.uint8Array({ maxLength: 6 })), { maxLength: 5 });
-  fc.assert(
+  await fc.assert(
     fc.property(fields, (parts) => {
       const input = Uint8Array.from(parts.flatMap(([tag, content]) => [tag, content.length, ...content]));
       expect(outcome(() => decodePut(input))).toEqual(outcome(() => decodeRequest(PutRequestSchema, input)));
@@ -288,8 +288,8 @@ test("the fast decoders agree with the generic decoder on arbitrary bytes, inclu
   );
 });
 
-test("a corrupted transaction has the same outcome whether it is decoded in slices or at once", () => {
-  fc.assert(
+test("a corrupted transaction has the same outcome whether it is decoded in slices or at once", async () => {
+  await fc.assert(
     fc.property(anyTxn(3), fc.nat(3), fc.nat(), fc.nat(0x23), (init, wrappers, index, byte) => {
       const input = toBinary(TxnRequestSchema, create(TxnRequestSchema, wrapInTxns(init, wrappers)));
       if (input.length > 0) input[index % input.length] = byte;
@@ -305,9 +305,9 @@ test("thousands of deeply nested operations are decoded, and encoded for the log
   expect([...decodeTxnInSlices(toBinary(TxnRequestSchema, message))]).toHaveLength(10);
 });
 
-test("the fast codec for renewals matches the generated codec, also on repeated and unknown fields", () => {
+test("the fast codec for renewals matches the generated codec, also on repeated and unknown fields", async () => {
   const suffix = fc.constantFrom([], [0x08, 0x05], [0x10, 0x01]);
-  fc.assert(
+  await fc.assert(
     fc.property(header, int64, int64, suffix, (headerInit, ID, TTL, extra) => {
       const request = toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID }));
       const wire = Uint8Array.of(...request, ...extra);

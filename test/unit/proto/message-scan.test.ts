@@ -78,7 +78,7 @@ const concatenated = (part: fc.Arbitrary<number[]>) => fc.array(part, { maxLengt
 test.each([
   ["transaction", TxnRequestSchema],
   ["watch request", WatchRequestSchema],
-])("for any %s, the decoder creates no more objects than the scan counted", (_, type) => {
+])("for any %s, the decoder creates no more objects than the scan counted", async (_, type) => {
   const byte = fc.constantFrom(
     0,
     1,
@@ -103,7 +103,7 @@ test.each([
   const leaf = fc.oneof(rawBytes, fc.constant<number[]>([0x78, 1, 0x78, 1, 0x78, 1]));
   const message = concatenated(fc.oneof(rawBytes, field(concatenated(fc.oneof(leaf, field(concatenated(leaf)))))));
   let decoded = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(message, (numbers) => {
       const bytes = Uint8Array.from(numbers);
       let objectCount: number;

@@ -17,14 +17,14 @@ function hex(bytes: Uint8Array): string {
 }
 
 describe("the encoding of a membership change", () => {
-  test("a change round-trips through its encoding", () => {
-    fc.assert(
+  test("a change round-trips through its encoding", async () => {
+    await fc.assert(
       fc.property(fc.record({ id, type, nodeId: id, context }), (change) => {
         expect(decodeConfChange(encodeConfChange(change))).toEqual(change);
       }),
     );
     const transition = fc.constantFrom(...Object.values(ConfChangeTransition));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.record({ transition, changes: fc.array(fc.record({ type, nodeId: id })), context }), (change) => {
         expect(decodeConfChangeV2(encodeConfChangeV2(change))).toEqual(change);
       }),

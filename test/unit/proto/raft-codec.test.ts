@@ -87,16 +87,16 @@ function encodeSnapshot(snapshot: Parameters<typeof snapshotSize>[0]): Uint8Arra
   return writer.buffer;
 }
 
-test("every value round-trips through its encoding", () => {
-  checkRoundTrip(anyEntry, encodeEntry, decodeEntry);
-  checkRoundTrip(anyMessage, encodeMessage, decodeMessage);
-  checkRoundTrip(anyHardState, encodeHardState, decodeHardState);
-  checkRoundTrip(anySnapshot, encodeSnapshot, (bytes) => readSnapshot(new WireReader(bytes)));
-  checkRoundTrip(anyConfState, encodeConfState, decodeConfState);
+test("every value round-trips through its encoding", async () => {
+  await checkRoundTrip(anyEntry, encodeEntry, decodeEntry);
+  await checkRoundTrip(anyMessage, encodeMessage, decodeMessage);
+  await checkRoundTrip(anyHardState, encodeHardState, decodeHardState);
+  await checkRoundTrip(anySnapshot, encodeSnapshot, (bytes) => readSnapshot(new WireReader(bytes)));
+  await checkRoundTrip(anyConfState, encodeConfState, decodeConfState);
 });
 
-test("a truncated message either decodes or throws a WireError", () => {
-  fc.assert(
+test("a truncated message either decodes or throws a WireError", async () => {
+  await fc.assert(
     fc.property(anyMessage, fc.nat(), (message, length) => {
       const bytes = encodeMessage(message);
       try {
@@ -129,12 +129,12 @@ test.each([
   expect(decode).toThrow(WireError);
 });
 
-function checkRoundTrip<T>(
+async function checkRoundTrip<T>(
   values: fc.Arbitrary<T>,
   encode: (value: T) => Uint8Array,
   decode: (bytes: Uint8Array) => T,
-): void {
-  fc.assert(
+): Promise<void> {
+  await fc.assert(
     fc.property(values, (value) => {
       expect(decode(encode(value))).toEqual(value);
     }),

@@ -15,8 +15,8 @@ function referenceVarint(value: bigint): number[] {
   }
 }
 
-test("numbers round-trip as varints of the computed size", () => {
-  fc.assert(
+test("numbers round-trip as varints of the computed size", async () => {
+  await fc.assert(
     fc.property(anyNumber, (value) => {
       const writer = new WireWriter(new Uint8Array(varintSize(value)));
       writer.varint(value);
@@ -37,8 +37,8 @@ test.each([0, 127, 128, 2 ** 31 - 1, 2 ** 31, 2 ** 32, 2 ** 35 - 1, 2 ** 49, Num
   },
 );
 
-test("IDs round-trip as varints of the computed size", () => {
-  fc.assert(
+test("IDs round-trip as varints of the computed size", async () => {
+  await fc.assert(
     fc.property(fc.oneof(anyUint64, fc.bigInt({ min: 0n, max: 2n ** 36n })), (value) => {
       const writer = new WireWriter(new Uint8Array(bigVarintSize(value)));
       writer.bigVarint(value);

@@ -26,8 +26,8 @@ function resultOrRefused<T>(change: () => T): T | "refused" {
   }
 }
 
-test("confStateAfter computes the same configuration as a Raft node after every change", () => {
-  fc.assert(
+test("confStateAfter computes the same configuration as a Raft node after every change", async () => {
+  await fc.assert(
     fc.property(fc.array(anyChange, { maxLength: 8 }), (changes) => {
       const raft = new RawNodeGroup(confState).node(1n);
       let current = confState as ReturnType<typeof confStateAfter>;

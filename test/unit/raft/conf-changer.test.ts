@@ -62,8 +62,8 @@ function serializeMembers({ configuration, progress }: Members): string {
 }
 
 describe("configuration changes", () => {
-  test("every quorum of the new configuration intersects every quorum of the old one", () => {
-    fc.assert(
+  test("every quorum of the new configuration intersects every quorum of the old one", async () => {
+    await fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 8 }), (steps) => {
         let members = bootstrapped;
         for (const step of steps) {
@@ -80,8 +80,8 @@ describe("configuration changes", () => {
     );
   });
 
-  test("a change keeps voters and learners disjoint, and tracks the progress of exactly those members", () => {
-    fc.assert(
+  test("a change keeps voters and learners disjoint, and tracks the progress of exactly those members", async () => {
+    await fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 20 }), (steps) => {
         let members = bootstrapped;
         for (const step of steps) {
@@ -100,8 +100,8 @@ describe("configuration changes", () => {
     );
   });
 
-  test("a change does not modify its input, whether or not it is rejected", () => {
-    fc.assert(
+  test("a change does not modify its input, whether or not it is rejected", async () => {
+    await fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;
         for (const step of steps) {
@@ -121,8 +121,8 @@ describe("configuration changes", () => {
     expect(ids.slice(0, 4).map((id) => progress.get(id).isRecentlyActive)).toEqual([true, false, true, true]);
   });
 
-  test("every resulting configuration can be restored from a snapshot's ConfState", () => {
-    fc.assert(
+  test("every resulting configuration can be restored from a snapshot's ConfState", async () => {
+    await fc.assert(
       fc.property(fc.array(anyStep, { maxLength: 10 }), (steps) => {
         let members = bootstrapped;
         for (const step of steps) {

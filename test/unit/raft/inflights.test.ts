@@ -2,12 +2,12 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Inflights } from "../../../server/raft/inflights.ts";
 
-test("the window of in-flight messages behaves like a plain list", () => {
+test("the window of in-flight messages behaves like a plain list", async () => {
   const anyCommand = fc.oneof(
     fc.record({ kind: fc.constant("add" as const), bytes: fc.nat(20) }),
     fc.record({ kind: fc.constant("free" as const), back: fc.nat(12) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 40 }),
       fc.nat(200),

@@ -160,8 +160,8 @@ function limitBySize(entries: readonly Entry[], maxSize: number): readonly Entry
 }
 
 describe("the log", () => {
-  test("the log behaves like a plain array while its entries are written late, replaced, compacted and restored", () => {
-    fc.assert(
+  test("the log behaves like a plain array while its entries are written late, replaced, compacted and restored", async () => {
+    await fc.assert(
       fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
         const harness = new Harness();
         for (const command of commands) {
@@ -173,11 +173,11 @@ describe("the log", () => {
     );
   });
 
-  test("findConflictByTerm returns the last index at which the log may match another log", () => {
+  test("findConflictByTerm returns the last index at which the log may match another log", async () => {
     const terms = fc
       .array(fc.integer({ min: 1, max: 5 }), { minLength: 1, maxLength: 10 })
       .map((entryTerms) => entryTerms.toSorted((a, b) => a - b));
-    fc.assert(
+    await fc.assert(
       fc.property(terms, fc.nat(10), fc.nat(6), (entryTerms, index, term) => {
         const log = new Log(new MemoryStorage(), Infinity);
         log.append(entryTerms.map((entryTerm, i) => ({ type: 0, term: entryTerm, index: i + 1, data: undefined })));

@@ -31,8 +31,8 @@ function areEqual(entries: readonly Entry[], expected: readonly Entry[]): boolea
   return entries.length === expected.length && entries.every((entry, position) => isEqual(entry, expected[position]!));
 }
 
-test("moving applied entries into packed pages changes neither the log's contents nor the entries that were read earlier", () => {
-  fc.assert(
+test("moving applied entries into packed pages changes neither the log's contents nor the entries that were read earlier", async () => {
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
       const log = new MemoryStorage();
       /** All entries by index, including the compacted ones. */

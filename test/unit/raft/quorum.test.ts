@@ -43,8 +43,8 @@ function naiveVote(config: JointConfig, castVotes: ReadonlyMap<NodeId, boolean>)
 }
 
 describe("a majority", () => {
-  test("a majority quorum computes the same commit index as a brute-force search", () => {
-    fc.assert(
+  test("a majority quorum computes the same commit index as a brute-force search", async () => {
+    await fc.assert(
       fc.property(voters, acks, (incoming, acked) => {
         const index = majorityCommittedIndex(incoming, (id) => acked.get(id));
         expect(index).toBe(naiveCommitted({ incoming, outgoing: new Set() }, acked));
@@ -52,8 +52,8 @@ describe("a majority", () => {
     );
   });
 
-  test("a majority quorum decides a vote as soon as the missing votes cannot change the result", () => {
-    fc.assert(
+  test("a majority quorum decides a vote as soon as the missing votes cannot change the result", async () => {
+    await fc.assert(
       fc.property(voters, votes, (incoming, castVotes) => {
         expect(majorityVoteResult(incoming, castVotes)).toBe(naiveVote({ incoming, outgoing: new Set() }, castVotes));
       }),
@@ -62,8 +62,8 @@ describe("a majority", () => {
 });
 
 describe("a joint quorum", () => {
-  test("a joint quorum computes the same commit index as a brute-force search over both halves", () => {
-    fc.assert(
+  test("a joint quorum computes the same commit index as a brute-force search over both halves", async () => {
+    await fc.assert(
       fc.property(voters, voters, acks, (incoming, outgoing, acked) => {
         const config = { incoming, outgoing };
         expect(jointCommittedIndex(config, (id) => acked.get(id))).toBe(naiveCommitted(config, acked));
@@ -71,8 +71,8 @@ describe("a joint quorum", () => {
     );
   });
 
-  test("a joint quorum decides a vote as soon as the missing votes cannot change the result", () => {
-    fc.assert(
+  test("a joint quorum decides a vote as soon as the missing votes cannot change the result", async () => {
+    await fc.assert(
       fc.property(voters, voters, votes, (incoming, outgoing, castVotes) => {
         const config = { incoming, outgoing };
         expect(jointVoteResult(config, castVotes)).toBe(naiveVote(config, castVotes));

@@ -125,7 +125,7 @@ test("the admitted amounts never exceed rate × time + burst, and every waiter e
   const rates = fc.array(fc.integer({ min: 1, max: 120 }), { minLength: 3, maxLength: 3 });
   const arrivals = fc.array(arrival, { maxLength: 60, size: "max" });
   await fc.assert(
-    fc.asyncProperty(rates, arrivals, async (perSecond, plan) => {
+    fc.property(rates, arrivals, async (perSecond, plan) => {
       const { memory, send, advance, limit } = setUp(40);
       const limits = perSecond.map(limit);
       const requests: Request[] = [];

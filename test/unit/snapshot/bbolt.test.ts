@@ -56,7 +56,7 @@ const anyRows = fc
 
 test("arbitrary rows in arbitrary buckets are read back as they were written", async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.uniqueArray(fc.string({ minLength: 1, maxLength: 5, unit: "grapheme-ascii" }), { maxLength: 6 }),
       fc.array(anyRows, { minLength: 6, maxLength: 6 }),
       async (names, rows) => {

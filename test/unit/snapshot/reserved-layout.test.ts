@@ -33,9 +33,9 @@ function expectCloseFit(lengths: readonly number[], otherLengths: readonly numbe
   expect(layout.root).toBeLessThan(neededPages * 1.033 + 20);
 }
 
-test("the reserved pages fit records of any length, with few pages left over", () => {
+test("the reserved pages fit records of any length, with few pages left over", async () => {
   const run = fc.tuple(fc.nat(1000), fc.oneof(fc.nat(100), fc.nat(5000), fc.nat(140_000), fc.nat(VALUES.length)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(run), fc.array(fc.nat(1100), { minLength: 10, maxLength: 10 }), (runs, otherLengths) => {
       expectCloseFit(
         runs.flatMap(([count, length]) => Array.from({ length: count }, () => length)),

@@ -47,7 +47,7 @@ function expectedFile([number, records]) {
 }
 
 test("the accounts equal the sums of the records, also after a restart", async () => {
-  const property = fc.asyncProperty(fc.array(change, { maxLength: 30, size: "max" }), async (changes) => {
+  const property = fc.property(fc.array(change, { maxLength: 30, size: "max" }), async (changes) => {
     const [rows, table, model] = [new MemoryStore(), new FileTable(), new Map()];
     let changedBytes = 0;
     for (const each of [...changes, { kind: "commit" }]) {

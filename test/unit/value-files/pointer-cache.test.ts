@@ -17,10 +17,10 @@ const OTHER_KEYS = [
   recordKey(1).with(13, 1),
 ];
 
-test("the cache returns the last pointer of exactly that row, or nothing", () => {
+test("the cache returns the last pointer of exactly that row, or nothing", async () => {
   const keys = [...CACHED_KEYS, ...OTHER_KEYS];
   const change = fc.tuple(fc.nat(keys.length - 1), fc.constantFrom("write", "find", "inline", "delete"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 30, size: "max" }), (changes) => {
       const [cache, model] = [new PointerCache(4), keys.map(() => undefined)];
       for (const [n, [position, kind]] of changes.entries()) {

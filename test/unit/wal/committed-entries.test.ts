@@ -81,8 +81,8 @@ test("only entries after the given index are emitted", () => {
 
 const step = fc.record({ back: fc.nat(3), count: fc.integer({ min: 1, max: 4 }), commits: fc.nat(4) });
 
-test("the committed prefix of the final log is emitted, regardless of which entries were overwritten", () => {
-  fc.assert(
+test("the committed prefix of the final log is emitted, regardless of which entries were overwritten", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const items: WalItem[] = [];
       let log: string[] = [];

@@ -25,7 +25,7 @@ const batches = fc.array(fc.array(fc.nat(1500), { minLength: 1, maxLength: 5 }),
 
 test("repeated power cuts at any point neither lose a synced entry nor fabricate one", async () => {
   await fc.assert(
-    fc.asyncProperty(batches, fc.nat(40), fc.nat(), async (sizes, operationsLeft, seed) => {
+    fc.property(batches, fc.nat(40), fc.nat(), async (sizes, operationsLeft, seed) => {
       const random = seededRandom(seed);
       let { disk, wal } = await newWal();
       const entries: Entry[] = [];
@@ -168,7 +168,7 @@ test("a flipped bit either fails the read or loses only the tail of the log", as
   const original = await (await disk.open(path, "read")).read(0, segmentBytes);
   const end = original.findLastIndex((byte) => byte !== 0) + 1;
   await fc.assert(
-    fc.asyncProperty(fc.nat(end - 1), fc.nat(7), async (position, bit) => {
+    fc.property(fc.nat(end - 1), fc.nat(7), async (position, bit) => {
       const flipped = original.slice();
       flipped[position]! ^= 1 << bit;
       await (await disk.open(path, "existing")).write([flipped], 0);

@@ -37,7 +37,7 @@ test("a cursor gives only committed entries from any start, and fails where a sn
     fc.integer({ min: 1, max: 6 }),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 12 }), async (steps) => {
+    fc.property(fc.array(step, { maxLength: 12 }), async (steps) => {
       const wal = await Wal.create(new SimulatedDisk(), "/wal", OPTIONS);
       const log = await writeHistory(wal, steps);
       const last = log.length - 1;

@@ -67,8 +67,8 @@ function outcome(check: () => void): string {
 }
 
 describe("operations that write a key twice", () => {
-  test("a transaction is rejected in exactly the cases in which etcd's algorithm rejects it", () => {
-    fc.assert(
+  test("a transaction is rejected in exactly the cases in which etcd's algorithm rejects it", async () => {
+    await fc.assert(
       fc.property(operations, (list) => {
         const actual = outcome(() => runToCompletion(checkOverlaps(list.map(toRequestOp))));
         expect(actual).toBe(outcome(() => void referenceCheck(list)));

@@ -203,7 +203,7 @@ const delivery = fc.record({
 
 test("watchers that share queued events each receive their own events, in order", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(delivery, { maxLength: 20 }), async (deliveries) => {
+    fc.property(fc.array(delivery, { maxLength: 20 }), async (deliveries) => {
       const { stream, sinks, sent, watchStats, read } = watchedStream({ watchers: 5 });
       const expected = sinks.map((): string[] => []);
       read();

@@ -61,8 +61,8 @@ const owner: fc.Arbitrary<OwnerFile> = fc.oneof(
 );
 
 describe("an owner file", () => {
-  test("an owner file survives a round trip through formatting and parsing", () => {
-    fc.assert(
+  test("an owner file survives a round trip through formatting and parsing", async () => {
+    await fc.assert(
       fc.property(owner, (file) => {
         expect(parseOwnerFile(formatOwnerFile(file))).toEqual(file);
       }),

@@ -46,7 +46,7 @@ function currentRecords(machine) {
 
 test("after any damage, a salvage keeps only current records, reports each missing key, and reuses no revision", async () => {
   await fc.assert(
-    fc.asyncProperty(anyCase, async (setup) => {
+    fc.property(anyCase, async (setup) => {
       const member = await damagedMember(setup);
       const { report, machine, revision } = await salvageMember(member);
       const [expected, kept] = [currentRecords(member.machine), currentRecords(machine)];

@@ -57,7 +57,7 @@ test("a scan keeps a consistent view during arbitrary writes and after a rewind"
   const write = async (operations: readonly StoreOperation[]): Promise<unknown> =>
     Promise.all([store.write(operations, UNSYNCED), model.write(operations)]);
   await fc.assert(
-    fc.asyncProperty(range, steps, async (bounds, history) => {
+    fc.property(range, steps, async (bounds, history) => {
       const expected = await readRemaining(model.scan(bounds));
       const scan = store.scan(bounds);
       const rows: StoreRow[] = [];

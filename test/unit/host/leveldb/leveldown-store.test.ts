@@ -125,7 +125,7 @@ test("the store behaves as a sorted map", async () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 2, max: 3 });
   const operation = fc.record({ key, value: fc.option(fc.uint8Array({ maxLength: 50 }), { nil: undefined }) });
   await fc.assert(
-    fc.asyncProperty(fc.array(operation), key, fc.option(key, { nil: undefined }), async (operations, from, to) => {
+    fc.property(fc.array(operation), key, fc.option(key, { nil: undefined }), async (operations, from, to) => {
       await store.write(operations, { sync: false });
       for (const change of operations) {
         const name = Buffer.from(change.key).toString("hex");

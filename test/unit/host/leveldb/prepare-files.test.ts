@@ -142,7 +142,7 @@ test.each([999_999, 2 ** 31, 2 ** 32, 2 ** 49])("file numbers and sequence numbe
 test("encoded records are read back, wherever they meet the end of a block", async () => {
   const nearBlocks = fc.tuple(fc.nat(2), fc.integer({ min: -24, max: 24 }));
   const lengths = fc.array(nearBlocks.map(([blocks, extra]) => Math.abs(blocks * LOG_BLOCK_BYTES + extra)));
-  const property = fc.asyncProperty(lengths, async (recordLengths) => {
+  const property = fc.property(lengths, async (recordLengths) => {
     const path = join(tempFolder(), "log");
     appendFileSync(path, "");
     const records = recordLengths.map((length, index) => Buffer.alloc(length, index + 1));

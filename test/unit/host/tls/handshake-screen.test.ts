@@ -132,10 +132,10 @@ function cut(bytes, [length, ...others]) {
   return length < bytes.length ? [bytes.subarray(0, length), ...cut(bytes.subarray(length), others)] : [bytes];
 }
 
-test("the certificates are seen once and in order, however records and packets divide the messages", () => {
+test("the certificates are seen once and in order, however records and packets divide the messages", async () => {
   const lengths = fc.array(fc.integer({ min: 1, max: 12 }), { maxLength: 30, size: "max" });
   const names = fc.array(fc.stringMatching(/^[A-Z]{1,9}$/), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.boolean(), names, lengths, lengths, (isTls13, chain, recordLengths, packetLengths) => {
       const send = (messages, wrap) =>
         cut(join(...cut(messages, recordLengths).map((part) => wrap(part))), packetLengths);

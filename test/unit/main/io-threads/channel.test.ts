@@ -37,7 +37,7 @@ const action = fc.oneof(
 );
 
 test("data, signals and messages arrive complete and in one order, however small the ring is", async () => {
-  const property = fc.asyncProperty(fc.constantFrom(64, 1024, 8192), fc.array(action), async (ringBytes, actions) => {
+  const property = fc.property(fc.constantFrom(64, 1024, 8192), fc.array(action), async (ringBytes, actions) => {
     using link = connect(ringBytes);
     const expected: string[] = [];
     for (const each of actions) {

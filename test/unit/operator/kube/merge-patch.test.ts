@@ -26,8 +26,8 @@ const { value } = fc.letrec((tie) => ({
 const object = fc.dictionary(fc.constantFrom("a", "b", "c", "d"), value, { maxKeys: 4 });
 
 describe("a merge patch", () => {
-  test("a merge patch transforms one object into the other, and is undefined for equal objects", () => {
-    fc.assert(
+  test("a merge patch transforms one object into the other, and is undefined for equal objects", async () => {
+    await fc.assert(
       fc.property(object, object, (from, to) => {
         const patch = mergePatch(from, to);
         expect(patch === undefined).toBe(isSame(from, to));

@@ -85,7 +85,7 @@ describe("the cache", () => {
   });
 });
 
-test("for any sequence of puts and removals, objects and indexes match a simple model of the newest versions", () => {
+test("for any sequence of puts and removals, objects and indexes match a simple model of the newest versions", async () => {
   const names = fc.constantFrom("p", "q", "r");
   const event = fc.oneof(
     fc.record({
@@ -101,7 +101,7 @@ test("for any sequence of puts and removals, objects and indexes match a simple 
       label: fc.constant("x"),
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const model = new Map<string, KubeObject>();
       const actual = new ObjectCache<KubeObject>({ label: byLabel }, () => {});

@@ -52,14 +52,14 @@ test("the delay doubles, and retries stop after five attempts", () => {
   expect(delaysMs).toEqual([200, 400, 800, 1600, undefined]);
 });
 
-test("the number of attempts is limited, and every delay is at least 100 ms and bounded", () => {
+test("the number of attempts is limited, and every delay is at least 100 ms and bounded", async () => {
   const cases = fc.record({
     fault: fc.constantFrom(...faults),
     isIdempotent: fc.boolean(),
     attempt: fc.integer({ min: 1, max: 20 }),
     attemptsMax: fc.integer({ min: 1, max: 1000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, fc.double({ min: 0, max: 1, noNaN: true }), (call, random) => {
       const delayMs = retryDelayMs(call, () => random);
       if (call.attempt >= Math.min(call.attemptsMax, CALL_ATTEMPTS_MAX)) expect(delayMs).toBeUndefined();

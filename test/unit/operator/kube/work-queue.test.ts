@@ -257,57 +257,53 @@ test("for any sequence of actions, a key has at most one worker, concurrency is 
     fc.record({ do: fc.constant("time" as const), ms: fc.integer({ min: 0, max: 400 }) }),
   );
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(action, { maxLength: 60 }),
-      fc.integer({ min: 1, max: 3 }),
-      async (actions, concurrency) => {
-        clock = new ManualClock();
-        tasks = [];
-        const runningTasks = new Set<Task>();
-        /** The keys that were added or have failed since their processing last started. */
-        const pendingKeys = new Set<string>();
-        const queue = startQueue({
-          concurrency,
-          work: (workKey, signal) => {
-            pendingKeys.delete(workKey);
-            expect([...runningTasks].map((other) => other.key)).not.toContain(workKey);
-            return new Promise((resolve, reject) => {
-              const close = (settle: () => void) => {
-                runningTasks.delete(task);
-                settle();
-                return flushPromises();
-              };
-              const task: Task = {
-                key: workKey,
-                signal,
-                end: (result) => close(() => resolve(result)),
-                fail: (error) => close(() => reject(error)),
-              };
-              runningTasks.add(task);
-              expect(runningTasks.size).toBeLessThanOrEqual(concurrency);
-            });
-          },
-        });
-        const finishTask = async (index: number, isGood: boolean) => {
-          const task = [...runningTasks][index % Math.max(1, runningTasks.size)];
-          if (!task) return;
-          if (!isGood) pendingKeys.add(task.key);
-          await (isGood ? task.end() : task.fail(new Error("no")));
-        };
-        for (const step of actions) {
-          if (step.do === "add" || step.do === "later") pendingKeys.add(step.key);
-          if (step.do === "add") queue.add(step.key);
-          if (step.do === "later") queue.addAfter(step.key, step.ms);
-          if (step.do === "end") await finishTask(step.at, step.isGood);
-          if (step.do === "time") clock.advance(step.ms);
-        }
-        for (let rounds = 0; rounds < 100 && (pendingKeys.size > 0 || runningTasks.size > 0); rounds++) {
-          clock.advance(60_000);
-          await finishTask(0, true);
-        }
-        expect([...pendingKeys]).toEqual([]);
-      },
-    ),
+    fc.property(fc.array(action, { maxLength: 60 }), fc.integer({ min: 1, max: 3 }), async (actions, concurrency) => {
+      clock = new ManualClock();
+      tasks = [];
+      const runningTasks = new Set<Task>();
+      /** The keys that were added or have failed since their processing last started. */
+      const pendingKeys = new Set<string>();
+      const queue = startQueue({
+        concurrency,
+        work: (workKey, signal) => {
+          pendingKeys.delete(workKey);
+          expect([...runningTasks].map((other) => other.key)).not.toContain(workKey);
+          return new Promise((resolve, reject) => {
+            const close = (settle: () => void) => {
+              runningTasks.delete(task);
+              settle();
+              return flushPromises();
+            };
+            const task: Task = {
+              key: workKey,
+              signal,
+              end: (result) => close(() => resolve(result)),
+              fail: (error) => close(() => reject(error)),
+            };
+            runningTasks.add(task);
+            expect(runningTasks.size).toBeLessThanOrEqual(concurrency);
+          });
+        },
+      });
+      const finishTask = async (index: number, isGood: boolean) => {
+        const task = [...runningTasks][index % Math.max(1, runningTasks.size)];
+        if (!task) return;
+        if (!isGood) pendingKeys.add(task.key);
+        await (isGood ? task.end() : task.fail(new Error("no")));
+      };
+      for (const step of actions) {
+        if (step.do === "add" || step.do === "later") pendingKeys.add(step.key);
+        if (step.do === "add") queue.add(step.key);
+        if (step.do === "later") queue.addAfter(step.key, step.ms);
+        if (step.do === "end") await finishTask(step.at, step.isGood);
+        if (step.do === "time") clock.advance(step.ms);
+      }
+      for (let rounds = 0; rounds < 100 && (pendingKeys.size > 0 || runningTasks.size > 0); rounds++) {
+        clock.advance(60_000);
+        await finishTask(0, true);
+      }
+      expect([...pendingKeys]).toEqual([]);
+    }),
     { numRuns: 300 },
   );
 });

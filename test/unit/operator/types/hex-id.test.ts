@@ -8,8 +8,8 @@ test("an ID is formatted in lowercase hex, as etcdctl prints it", () => {
   expect(hexId(0x0an)).toBe("a");
 });
 
-test("every 64-bit ID round-trips through its string form", () => {
-  fc.assert(
+test("every 64-bit ID round-trips through its string form", async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }), (id) => {
       expect(parseHexId(hexId(id))).toBe(id);
     }),

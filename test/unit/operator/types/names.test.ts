@@ -46,8 +46,8 @@ test.each([
   expect(ordinalOfPod("x", pod)).toBeUndefined();
 });
 
-test("the ordinal can be parsed back from the pod name, claim name and peer URL of any cluster", () => {
-  fc.assert(
+test("the ordinal can be parsed back from the pod name, claim name and peer URL of any cluster", async () => {
+  await fc.assert(
     fc.property(clusterName, clusterName, fc.nat(12), (name, namespace, ordinal) => {
       const cluster = { name, namespace };
       expect(ordinalOfPod(name, podName(name, ordinal))).toBe(ordinal);
@@ -78,8 +78,8 @@ test("the cluster's client URL, a member's client URL and its peer URL are disti
   expect(peerUrl(CLUSTER, 2)).toBe("http://x-2.x-peers.ns.svc:2380");
 });
 
-test("every name derived from a valid cluster name is a DNS label", () => {
-  fc.assert(
+test("every name derived from a valid cluster name is a DNS label", async () => {
+  await fc.assert(
     fc.property(clusterName, fc.nat(6), uid, (cluster, ordinal, clusterUid) => {
       const names = [
         podName(cluster, ordinal),

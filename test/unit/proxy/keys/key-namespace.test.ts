@@ -28,10 +28,10 @@ test.each([
   expect([latin1(interval.key), latin1(interval.rangeEnd)]).toEqual([expectedKey, expectedEnd]);
 });
 
-test("prefixing preserves whether a key is in an interval, and stripping restores the key", () => {
+test("prefixing preserves whether a key is in an interval, and stripping restores the key", async () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 4 }).map((array) => Uint8Array.from(array));
   const prefix = fc.uint8Array({ minLength: 1, maxLength: 3 }).map((array) => Uint8Array.from(array));
-  fc.assert(
+  await fc.assert(
     fc.property(prefix, key, key, key, (prefixBytes, from, end, candidate) => {
       const namespace = new KeyNamespace(prefixBytes);
       const prefixed = namespace.interval({ key: from, rangeEnd: end });

@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { assert, asyncProperty, integer } from "fast-check";
+import { assert, integer, property } from "fast-check";
 import { expect, test } from "vitest";
 import { seededRandom, type Random } from "../../../../server/base/prng.ts";
 import type { KeyValue } from "../../../../server/proto/gen/kv_pb.js";
@@ -211,7 +211,7 @@ async function writeOne(cluster: LeasedCluster, kv: UpstreamKv, random: Random):
 
 test("reads through two concurrent proxies are linearizable despite lost messages and partitions", async () => {
   await assert(
-    asyncProperty(integer(), async (seed) => {
+    property(integer(), async (seed) => {
       await run(seed);
     }),
     { numRuns: 60 },

@@ -157,7 +157,7 @@ test("cached transactions match the cluster for arbitrary comparisons and read o
   );
   const txn = fc.record({ compare: fc.array(compare, { minLength: 1, maxLength: 3 }), success: reads, failure: reads });
   await fc.assert(
-    fc.asyncProperty(txn, async (generated) => {
+    fc.property(txn, async (generated) => {
       const request = generated as TxnInit;
       expect(await upstreamCallsFor(request)).toEqual(NO_CALLS);
       expect(comparable(await runTxn(first.kv, request))).toEqual(comparable(await runTxn(cluster.direct, request)));

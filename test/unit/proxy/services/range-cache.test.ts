@@ -77,10 +77,10 @@ test("evicts the least recently used response", () => {
   expect(["a", "b", "c"].filter((key) => cache.get(rangeRequest(key)))).toEqual(["a", "c"]);
 });
 
-test("never returns a stale response for any sequence of reads and writes", () => {
+test("never returns a stale response for any sequence of reads and writes", async () => {
   const key = fc.constantFrom("a", "b", "c", "d");
   const step = fc.record({ write: fc.boolean(), key, end: fc.constantFrom("", "c", "e", "\0") });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const cache = new RangeCache(5);
       const versions = new Map<string, bigint>();

@@ -231,7 +231,7 @@ test("different ranges get separate watches, even if their key and range end con
   expect(watches).toHaveLength(2);
 });
 
-test("each watcher gets every event from its start revision exactly once, despite joins, removals, delays and reconnects", () => {
+test("each watcher gets every event from its start revision exactly once, despite joins, removals, delays and reconnects", async () => {
   const action = fc.oneof(
     fc.record({ kind: fc.constant("join" as const), back: fc.nat(4), isNow: fc.boolean() }),
     fc.record({ kind: fc.constant("leave" as const), which: fc.nat(5) }),
@@ -239,7 +239,7 @@ test("each watcher gets every event from its start revision exactly once, despit
     fc.record({ kind: fc.constant("break" as const), which: fc.nat(5) }),
     fc.record({ kind: fc.constant("run" as const), which: fc.nat(5), steps: fc.integer({ min: 1, max: 3 }) }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
       let revision = 5n;
       const positions = new Map<FakeWatch, bigint>();

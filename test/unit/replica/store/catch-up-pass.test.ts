@@ -239,7 +239,7 @@ class ModelWatcher implements WatchSink {
 
 test("each watcher gets exactly its own events, however watches, writes, flushes and slow clients interleave", async () => {
   const rowsRead = { scanned: 0, lookedUp: 0 };
-  const property = fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
+  const property = fc.property(fc.array(step, { minLength: 10, maxLength: 40 }), async (steps) => {
     const store = new WatchedStore();
     const { testMachine } = store;
     const [changes, models] = [[] as Change[], [] as ModelWatcher[]];

@@ -121,7 +121,7 @@ function parseSuggestedTargets({ message }) {
 
 test("every restore target that the status lists or an error suggests resolves, and no time resolves to the wrong revision", async () => {
   const counts = { offered: 0, refused: 0, untimed: 0 };
-  const property = fc.asyncProperty(scenarios, async ({ period, steps, lost }) => {
+  const property = fc.property(scenarios, async ({ period, steps, lost }) => {
     const simulation = new ArchiveSimulation(period);
     for (const step of [{ kind: "BackUp" }, ...steps, { kind: "Run", seconds: 4, writes: 0 }])
       simulation[step.kind](step);

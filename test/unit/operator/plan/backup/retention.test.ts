@@ -89,8 +89,8 @@ describe("a schedule's retention", () => {
     { requiredKeys: [] },
   );
 
-  test("keeps at most keepLast successful backups, plus the exceptions that the status lists, for any input", () => {
-    fc.assert(
+  test("keeps at most keepLast successful backups, plus the exceptions that the status lists, for any input", async () => {
+    await fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
         const expired = expiredBackups(all, retention, NOW_MS).map(({ name }) => name);
@@ -107,8 +107,8 @@ describe("a schedule's retention", () => {
     );
   });
 
-  test("keeps the best backup to restore, respects the count, and expires nothing more on a second run, for any input", () => {
-    fc.assert(
+  test("keeps the best backup to restore, respects the count, and expires nothing more on a second run, for any input", async () => {
+    await fc.assert(
       fc.property(anyBackups, anyRetention, (list, retention) => {
         const all = list.map((backup, index) => ({ ...backup, name: `b${String(index)}` }));
         const expired = new Set(expiredBackups(all, retention, NOW_MS));

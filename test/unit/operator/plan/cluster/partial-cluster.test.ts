@@ -58,8 +58,8 @@ const partialCluster = fc
     });
   });
 
-test("the plan and the status can describe a cluster in which any pods, claims and members are missing", () => {
-  fc.assert(
+test("the plan and the status can describe a cluster in which any pods, claims and members are missing", async () => {
+  await fc.assert(
     fc.property(partialCluster, (observation) => {
       const decision = plan(observation);
       const described = [decision, ...clusterConditions(observation, decision), ...memberTable(observation)];
@@ -69,8 +69,8 @@ test("the plan and the status can describe a cluster in which any pods, claims a
   );
 });
 
-test("without a member list, the operator neither changes the membership nor deletes a claim", () => {
-  fc.assert(
+test("without a member list, the operator neither changes the membership nor deletes a claim", async () => {
+  await fc.assert(
     fc.property(partialCluster, (observation) => {
       const { step } = plan({ ...observation, members: undefined });
       expect(["Wait", "ScaleStatefulSet", "DeletePod"]).toContain(step.kind);

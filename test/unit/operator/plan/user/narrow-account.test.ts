@@ -18,17 +18,17 @@ function allows(granted, action, key) {
   return granted.some((own) => own.access.includes(action) && covers(own));
 }
 
-test("a narrowed account allows exactly what both the account and the limit allow", () => {
+test("a narrowed account allows exactly what both the account and the limit allow", async () => {
   const property = fc.property(permissions, permissions, (held, limit) => {
     const narrowed = narrowAccount({ permissions: held, roles: [] }, { permissions: limit, roles: [] }).permissions;
     for (const key of [...KEYS, "610000", "6162", "64"])
       for (const action of ["Read", "Write"])
         expect(allows(narrowed, action, key)).toBe(allows(held, action, key) && allows(limit, action, key));
   });
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
-test("an account within the limit stays as it is, and loses the roles beyond it", () => {
+test("an account within the limit stays as it is, and loses the roles beyond it", async () => {
   const property = fc.property(permissions, (held) => {
     const narrowed = narrowAccount(
       { permissions: held, roles: ["a", "own"] },
@@ -36,5 +36,5 @@ test("an account within the limit stays as it is, and loses the roles beyond it"
     );
     expect(narrowed).toEqual({ permissions: held, roles: ["own"] });
   });
-  fc.assert(property);
+  await fc.assert(property);
 });

@@ -199,8 +199,8 @@ test("while pods run in two modes, clients get the mode that works with all memb
   expect(commonTlsMode(["Required", "Optional"])).toBe("Required");
 });
 
-test("pods with TLS disabled and required never run together, however the desired mode changes", () => {
-  assert(
+test("pods with TLS disabled and required never run together, however the desired mode changes", async () => {
+  await assert(
     property(
       array(mode, { minLength: 1, maxLength: 5 }),
       array(tuple(mode, nat({ max: 6 })), { maxLength: 12 }),
