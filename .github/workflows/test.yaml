@@ -21,10 +21,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      # The oldest Node that users may have. npm installs the pinned one.
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: npm ci
       - run: npm run check
       - run: npm test
@@ -38,6 +37,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - run: npm ci
       - run: npm run test:integration -- long-simulations

@@ -15,8 +15,8 @@ let isSubscribed = false;
 
 /**
  * Makes the HTTP/2 sessions of grpc-js end gracefully: after a GOAWAY, and before their stream IDs run out. Returns the
- * primary user agent that a channel must have for that. grpc-js does not expose its sessions, but Node 22.17 and newer
- * announce each stream.
+ * primary user agent that a channel must have for that. grpc-js does not expose its sessions, but Node
+ * announces each stream.
  */
 export function patchSessions(): string {
   if (!isSubscribed) subscribe("http2.client.stream.created", onStreamCreated);

@@ -110,7 +110,7 @@ function manifest(): Readonly<Record<string, unknown>> {
       "./package.json": "./package.json",
     },
     sideEffects: false,
-    engines: { node: ">=22" },
+    engines: { node: ">=26" },
     dependencies: Object.fromEntries(DEPENDENCIES.map((name) => [name, rootManifest.devDependencies[name]])),
     keywords: ["etcd", "kvorum", "etcd3", "client", "grpc", "lock", "election", "watch"],
   };

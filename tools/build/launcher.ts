@@ -147,7 +147,7 @@ for place in ${NODE_FOLDERS.join(" ")}; do
   if [ -x "$place/bin/node" ]; then node=$place/bin/node; break; fi
 done
 if [ -z "$node" ]; then
-  own=$(command -v node) || { echo "$0: install Node.js 20 or newer, and put node on the PATH" >&2; exit 1; }
+  own=$(command -v node) || { echo "$0: install Node.js 26 or newer, and put node on the PATH" >&2; exit 1; }
   if [ -f "$root/tools/node/fetch.js" ]; then node=$("$own" "$root/tools/node/fetch.js"); fi
   if [ -z "$node" ]; then
     ${REFUSE_OLD_NODE}

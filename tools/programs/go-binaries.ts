@@ -173,14 +173,10 @@ function makeFolders(): void {
   mkdirSync(join(cacheFolder(), "go"), { recursive: true });
 }
 
-/**
- * The oldest Go minor version that can download the toolchain that a module requires. Older versions do not even report
- * that a newer toolchain is needed.
- */
-const MIN_GO_MINOR = 21;
+const MIN_GO_MINOR = 27;
 
 function requireGo(): void {
-  const message = "Go 1.24 or newer is needed to build programs from source: install it from https://go.dev/dl";
+  const message = `Go 1.${String(MIN_GO_MINOR)} or newer is needed to build programs from source: install it from https://go.dev/dl`;
   let version: string;
   try {
     version = execFileSync("go", ["version"], { encoding: "utf8", stdio: ["ignore", "pipe", "ignore"] });
@@ -197,6 +193,7 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   mkdirSync(binFolder(), { recursive: true });
   const env = { ...GO_ENVIRONMENT, ...(module.architecture && { GOARCH: module.architecture }) };
   const go = (...args: readonly string[]): string => runGo(source, args, env);
+  // `go get` raises this version to the one that the program asks for, so the program keeps the defaults of its releases.
   writeFileSync(join(source, "go.mod"), `module ${module.name}-tools\n\ngo 1.24.0\n`);
   if (module.staging !== undefined) go("mod", "edit", ...stagingReplacements(module.staging, go));
   // A file that the module has dropped must not stay in the build.

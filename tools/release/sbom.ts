@@ -60,7 +60,7 @@ export function sbom(bundled: readonly string[]): Spdx {
 
 // `npm run verify -- sbom` prints the SBOM of this checkout's build, and builds first if a source has changed.
 if (process.argv[1] === import.meta.filename) {
-  execFileSync(process.execPath, [join(repositoryRoot, "tools/set-up.js"), "--build"], { stdio: "inherit" });
+  execFileSync(process.execPath, [join(repositoryRoot, "tools/set-up.ts"), "--build"], { stdio: "inherit" });
   const bundled = JSON.parse(readFileSync(join(repositoryRoot, "dist", BUNDLED_PACKAGES_FILE), "utf8")) as string[];
   console.log(JSON.stringify(sbom(bundled), undefined, 2));
 }

@@ -29,7 +29,7 @@ const CONDITIONS = {
   /** The tests download or build these two, and name the cause if they cannot. */
   etcd: undefined,
   Kubernetes: undefined,
-  Go: { isMet: () => isOnPath("go"), remedy: "install Go 1.24 or newer" },
+  Go: { isMet: () => isOnPath("go"), remedy: "install Go 1.27 or newer" },
   Chromium: {
     isMet: () => ["chromium", "google-chrome", "chromium-browser"].some(isOnPath),
     remedy: "install it, such as Debian's package chromium",

@@ -11,7 +11,7 @@ export function runDirectly(command: readonly string[], steps: readonly Step[]):
   for (const { name, needs } of steps)
     for (const line of describeUnmetNeeds(`The step ${name}`, needs)) console.error(line);
   if (!command.includes("--help") && steps.some(({ needs }) => needs.includes("Linux") || needs.includes("root"))) {
-    const { status } = spawnSync(process.execPath, ["tools/set-up.js", "--build"], {
+    const { status } = spawnSync(process.execPath, ["tools/set-up.ts", "--build"], {
       cwd: repositoryRoot,
       stdio: "inherit",
     });

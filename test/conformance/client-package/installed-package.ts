@@ -57,8 +57,8 @@ export class InstalledPackage {
       skipLibCheck: false,
       noEmit: true,
       module: "nodenext",
-      target: "es2024",
-      lib: ["es2024", "esnext.disposable"],
+      target: "es2025",
+      lib: ["es2025", "esnext.disposable"],
       types: ["node"],
       typeRoots: [join(repositoryRoot, "node_modules/@types")],
     };

@@ -2,7 +2,7 @@ import { node, search, step, STEP_REPORTER, testFiles, unitFiles, type Step } fr
 
 /** The build, and the tests that need no other server. */
 export const BASIC_STEPS: readonly Step[] = [
-  { ...step("build", "Builds dist, if a source is newer", [], node("tools/set-up.js", "--build")), isSetUp: true },
+  { ...step("build", "Builds dist, if a source is newer", [], node("tools/set-up.ts", "--build")), isSetUp: true },
   {
     ...step(
       "programs",
