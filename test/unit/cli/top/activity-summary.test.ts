@@ -43,6 +43,7 @@ test.each([
   [{}, []],
   [{ 1: { walSeconds: 0.08 } }, ["m1 has a slow disk, on which a write to the WAL takes 80 ms"]],
   [{ 1: { walSeconds: 0.04, walAppends: 3 } }, []],
+  [{ 1: { walSeconds: 0.028, waits: { eventLoop: 9 } } }, []],
   [{ 1: { walSeconds: 4, walAppends: 0 } }, ["m1 has a slow disk, on which a write to the WAL takes 4,000 ms"]],
   [
     { 0: { trips: [0, 1, 50] }, 1: { trips: [1, 0, 60] } },
