@@ -72,8 +72,13 @@ function checked(commands: string): string {
 
 /** Matches a whole output. `…` stands for any lines if it is alone on its line, and otherwise for part of a line. */
 function outputPattern(shown: string): RegExp {
-  const lines = shown
-    .split("\n")
-    .map((line) => (line === "…" ? "(?:.*\\n)*" : `${line.split("…").map(RegExp.escape).join(".+")}\\n`));
+  const lines = shown.split("\n").map((line) =>
+    line === "…"
+      ? "(?:.*\\n)*"
+      : `${line
+          .split("…")
+          .map((part) => RegExp.escape(part))
+          .join(".+")}\\n`,
+  );
   return new RegExp(`^${lines.join("")}$`);
 }

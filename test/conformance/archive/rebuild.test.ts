@@ -131,7 +131,8 @@ describe.each(["source", "etcd"])("an archive of a cluster's changes (server: %s
       await cluster.client.kv.put({ key: keyOf(10), value: Buffer.from("first") });
       const history = new History(cluster, archiver, (await cluster.backUp()).revision);
       await history.Compact({ share: 0 });
-      for (const nextStep of fc.sample(step, { seed, numRuns: STEP_COUNT })) await history[nextStep.kind](nextStep);
+      for (const nextStep of await fc.sample(step, { seed, numRuns: STEP_COUNT }))
+        await history[nextStep.kind](nextStep);
       await history.Compact({ share: 100 });
       expect(history.expected.length).toBeGreaterThan(3);
       const path = join(cluster.folder, "rebuilt.db");
@@ -192,9 +193,9 @@ test.each([TEST_SEED])(
   async (seed) => {
     const cluster = await ArchivedCluster.start(serverBinary("source"));
     const history = new History(cluster, await cluster.startArchiver({ scanIntervalMs: 50 }), 1);
-    const writes = fc
-      .sample(step, { seed, numRuns: 200 })
-      .filter(({ kind }) => kind === "Txn" || kind === "DeleteRange");
+    const writes = (await fc.sample(step, { seed, numRuns: 200 })).filter(
+      ({ kind }) => kind === "Txn" || kind === "DeleteRange",
+    );
     const writtenMs = new Map([[1, 0]]);
     const outcomes = new Set();
     const rebuildAndVerify = async (target) => {
@@ -206,7 +207,7 @@ test.each([TEST_SEED])(
       return "Exact";
     };
     await cluster.backUp();
-    for (const nextFault of fc.sample(fault, { seed, numRuns: FAULT_COUNT })) {
+    for (const nextFault of await fc.sample(fault, { seed, numRuns: FAULT_COUNT })) {
       for (const write of writes.splice(0, 4)) {
         const sentMs = Date.now();
         await history[write.kind](write);
@@ -227,7 +228,7 @@ test.each([TEST_SEED])(
       for (const target of recoverableTargets)
         if (Object.values(target)[0] !== undefined) await rebuildAndVerify(target);
       const newest = await cluster.revision();
-      for (const revision of fc.sample(fc.integer({ min: 1, max: newest + 1 }), {
+      for (const revision of await fc.sample(fc.integer({ min: 1, max: newest + 1 }), {
         seed: nextFault.at,
         numRuns: 3,
         unbiased: true,

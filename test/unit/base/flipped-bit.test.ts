@@ -21,7 +21,7 @@ test("any one flipped bit is corrected", async () => {
 });
 
 test("two flipped bits are never taken for one", async () => {
-  const property = fc.property(anyBytes, fc.nat(), fc.nat(), (bytes, ...numbers) => {
+  const property = fc.property(anyBytes, fc.tuple(fc.nat(), fc.nat()), (bytes, numbers) => {
     const bits = numbers.map((number) => number % (bytes.length * 8));
     fc.pre(bits[0] !== bits[1]);
     expect(correctFlippedBit(flipped(bytes, ...bits), crc32c(bytes))).toBe(false);

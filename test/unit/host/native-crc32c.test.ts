@@ -3,9 +3,9 @@ import { expect, onTestFinished, test } from "vitest";
 import { accelerateCrc32c, crc32c } from "../../../server/base/crc32c.ts";
 import { useNativeCrc32c } from "../../../server/host/native-crc32c.ts";
 
-test("native code gives the same checksums as JavaScript, for any part of an array and any previous value", () => {
+test("native code gives the same checksums as JavaScript, for any part of an array and any previous value", async () => {
   onTestFinished(() => accelerateCrc32c(undefined));
-  const cases = fc.sample(
+  const cases = await fc.sample(
     fc.tuple(
       fc.uint8Array({ minLength: 200, maxLength: 3000, size: "max" }),
       fc.nat(2 ** 32 - 1),

@@ -90,7 +90,7 @@ describe("a range response", () => {
     );
   });
 
-  test("encoding first reserves memory, and then yields after every 2,000 records", () => {
+  test("encoding first reserves memory, and then yields after every 2,000 records", async () => {
     const records = Array.from({ length: 9000 }, (_, n) =>
       encodeRecord(new TextEncoder().encode(`k${n}`), new Uint8Array(20), {
         createRevision: n,
@@ -99,7 +99,7 @@ describe("a range response", () => {
         lease: 0n,
       }),
     );
-    const header = fc.sample(frame, 1)[0]?.header;
+    const header = (await fc.sample(frame, { numRuns: 1 }))[0]?.header;
     if (!header) throw new Error("expected the sample to have a header");
     const response = new RangeWireResponse(
       { header, count: records.length, more: false, strip: undefined, sortAndLimit: undefined },

@@ -127,26 +127,36 @@ const appends = fc
 
 test("any stream of appends is decoded intact, however it is split into chunks", async () => {
   await fc.assert(
-    fc.property(appends, fc.iterator(fc.integer({ min: 1, max: 300 })), (messages, chunkSizes) => {
-      const encoder = new MsgAppEncoder();
-      const decoder = new MsgAppDecoder({ local: FOLLOWER_ID, remote: LEADER_ID });
-      const frames = messages.flatMap((message) => [encodeFrame(encoder, message), MSGAPP_LINK_HEARTBEAT]);
-      expect(splitIntoChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(
-        messages,
-      );
-    }),
+    fc.property(
+      appends,
+      fc.iterator(fc.integer({ min: 1, max: 300 }), { minLength: Infinity }),
+      (messages, chunkSizes) => {
+        const encoder = new MsgAppEncoder();
+        const decoder = new MsgAppDecoder({ local: FOLLOWER_ID, remote: LEADER_ID });
+        const frames = messages.flatMap((message) => [encodeFrame(encoder, message), MSGAPP_LINK_HEARTBEAT]);
+        expect(splitIntoChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(
+          messages,
+        );
+      },
+    ),
   );
 });
 
 test("any stream of messages is decoded intact, however it is split into chunks", async () => {
   const messageLists = fc.array(anyMessage, { maxLength: 4 });
   await fc.assert(
-    fc.property(messageLists, fc.iterator(fc.integer({ min: 1, max: 300 })), (messages, chunkSizes) => {
-      const decoder = new MessageDecoder();
-      const frames = messages.flatMap((message) => [encodeMessageFrame(message), encodeLinkHeartbeat(0)]);
-      const sent = messages.filter(({ type, to, from }) => type !== MessageType.Heartbeat || to !== 0n || from !== 0n);
-      expect(splitIntoChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(sent);
-    }),
+    fc.property(
+      messageLists,
+      fc.iterator(fc.integer({ min: 1, max: 300 }), { minLength: Infinity }),
+      (messages, chunkSizes) => {
+        const decoder = new MessageDecoder();
+        const frames = messages.flatMap((message) => [encodeMessageFrame(message), encodeLinkHeartbeat(0)]);
+        const sent = messages.filter(
+          ({ type, to, from }) => type !== MessageType.Heartbeat || to !== 0n || from !== 0n,
+        );
+        expect(splitIntoChunks(concatBytes(frames), chunkSizes).flatMap((chunk) => decoder.push(chunk))).toEqual(sent);
+      },
+    ),
   );
 });
 
