@@ -54,6 +54,8 @@ export class ActivityRecorder {
   #calls = 0;
   /** The number of calls for which one sample stands. */
   #stride = 1;
+  /** The calls before the next sample. Their number is random, so that no regular pattern of calls can hide a client. */
+  #skips = 0;
   #samples = 0;
   #responses = 0;
   #ticks = 0;
@@ -92,7 +94,7 @@ export class ActivityRecorder {
 
   tick(): void {
     this.#ticks++;
-    [this.#stride, this.#samples, this.#slowUs] = [1, 0, 0];
+    [this.#stride, this.#skips, this.#samples, this.#slowUs] = [1, 0, 0, 0];
     const nowMs = this.#dependencies.sources.clock.read();
     if (nowMs - this.#current.start.atMs < PERIOD_MS - TICK_MS / 2) return;
     this.#past = this.periods.slice(-PAST_PERIODS);
@@ -129,8 +131,9 @@ export class ActivityRecorder {
   }
 
   #takesSample(): boolean {
-    if (this.#dependencies.random() * this.#stride >= 1) return false;
+    if (this.#skips-- > 0) return false;
     if (++this.#samples % SAMPLES_PER_RATE === 0) this.#stride *= 2;
+    this.#skips = Math.floor(this.#dependencies.random() * (2 * this.#stride - 1));
     return true;
   }
 

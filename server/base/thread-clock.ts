@@ -1,5 +1,5 @@
 /** Readings that are closer than this assume that the thread has not slept, which saves a call into Node. */
-const MIN_SLEEP_MS = 0.02;
+const MIN_SLEEP_MS = 0.1;
 /** The last stretch of work of at least this length is remembered after the thread has slept again. */
 const LONG_STRETCH_MS = 10;
 const MAX_UNCLAIMED_MS = 2;

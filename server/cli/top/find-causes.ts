@@ -75,7 +75,7 @@ function findCpuShortage(report: ReportResponse): readonly Finding[] {
 
 function findSlowDisk(report: ReportResponse): readonly Finding[] {
   const { name, walMs, waitsMs } = memberFigures(report);
-  // A busy thread notices the end of a write late, which is not the disk's fault.
+  // The WAL's time leaves out only the thread's last stretch of work, so a busy thread lengthens it.
   if (walMs - waitsMs.eventLoop < (report.walAppends < MIN_WAL_APPENDS ? STALLED_WAL_MS : SLOW_WAL_MS)) return [];
   const text = `${name} has a slow disk, on which a write to the WAL takes ${figure(walMs)} ms`;
   return [{ cause: "disk", members: [name], text, remedy: WAITS.disk[1] }];
