@@ -33,7 +33,8 @@ export async function provokeRequestErrors(reader: Reader): Promise<void> {
   );
 
   await fillKeys(member.client, 5000);
-  await shell(member, "etcdctl get --prefix filled/ > /dev/null");
+  // top keeps one slow call of each second, so the list must not share its second with the writes.
+  await shell(member, "sleep 2; etcdctl get --prefix filled/ > /dev/null");
   await reader.lookUp("apply request took too long", member, {
     seen: readFileSync(member.logPath, "utf8"),
     cause: /^Range filled\/ /m,
