@@ -40,15 +40,16 @@ const NATIVE_LEVELDOWN: Plugin = {
 };
 
 /**
- * Lets the bundler see which packages OpenTelemetry's exporter loads. Its own build has renamed `require` to
- * `__require`.
+ * Lets the bundler see which packages OpenTelemetry's exporter loads. Its own build has replaced `require`
+ * with this expression.
  */
+const LAZY_REQUIRE = "(/* @__PURE__ */ __require())";
 const RENAMED_REQUIRE: Plugin = {
   name: "renamed-require",
   transform: {
-    filter: { id: /\/node_modules\/@opentelemetry\//, code: '__require("' },
+    filter: { id: /\/node_modules\/@opentelemetry\//, code: LAZY_REQUIRE },
     // The replacement has the same length, so the source map stays valid.
-    handler: (code) => ({ code: code.replaceAll('__require("', '  require("'), map: null }),
+    handler: (code) => ({ code: code.replaceAll(LAZY_REQUIRE, "require".padStart(LAZY_REQUIRE.length)), map: null }),
   },
 };
 

@@ -45,6 +45,7 @@ test.each([
 
 test.each([
   ['const grpc = __require("@grpc/grpc-js");', ["@grpc/grpc-js"]],
+  ['const { status } = __require$1()("@grpc/grpc-js");', ["@grpc/grpc-js"]],
   ['await import("tar-stream");', ["tar-stream"]],
   ['import { parse } from "yaml";\nimport "reflect-metadata";', ["yaml", "reflect-metadata"]],
   ['(0, node_module.createRequire)(require("url").pathToFileURL(__filename).href)("yaml");', ["yaml"]],
