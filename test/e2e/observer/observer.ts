@@ -122,6 +122,7 @@ export class Observer {
   /** Stops writing and observing, and returns the results of the invariant checks. */
   async finish({ isAlive = true, except = [] }: InvariantOptions = {}): Promise<readonly Finding[]> {
     await this.#writer.stop();
+    if (isAlive) await this.#waitForNewObservation();
     const members = isAlive ? this.#servingMembers() : [];
     const findings = [...(isAlive ? await this.#checkData(members) : []), ...this.#checkObservations()];
     await this.stop();
@@ -196,6 +197,12 @@ export class Observer {
    */
   async #waitForWatcher(revision: number): Promise<void> {
     for (let n = 0; n < 400 && (this.#watcher.revisions.at(-1) ?? 0) < revision; n++) await sleep(100);
+  }
+
+  /** The observation in progress may be seconds old, if it waits for pods that are gone. So this waits for the next one. */
+  async #waitForNewObservation(): Promise<void> {
+    const count = this.#observations.length + 2;
+    for (let n = 0; n < 400 && this.#observations.length < count; n++) await sleep(100);
   }
 
   async #poll(): Promise<void> {
