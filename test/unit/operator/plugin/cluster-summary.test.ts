@@ -8,7 +8,7 @@ const role = (name) => (name === "x-0" ? "Leader" : "Follower");
 const metrics = (hasLeader, isLeader) => `etcd_server_has_leader ${hasLeader}\netcd_server_is_leader ${isLeader}\n`;
 
 /** Summarizes a cluster whose three pods are ready, and whose status says that x-0 leads three healthy members. */
-function summarize(texts, overrides = {}) {
+function summarize(texts, overrides = {}, podsReady = "True") {
   const status = {
     observedGeneration: etcdCluster().metadata.generation,
     leader: "x-0",
@@ -19,7 +19,7 @@ function summarize(texts, overrides = {}) {
   };
   const pods = NAMES.map((name) => ({
     metadata: { name },
-    status: { conditions: [{ type: "Ready", status: "True" }] },
+    status: { conditions: [{ type: "Ready", status: podsReady }] },
   }));
   const scrapes = { texts: new Map(Object.entries(texts)), failures: [] };
   return clusterSummary({ cluster: { ...etcdCluster(), status }, pods, scrapes, nowMs: 0 });
@@ -49,6 +49,13 @@ test("an outage that has ended without an operator is reported as stale", () => 
   const { members, problems } = summarize({}, { readyReplicas: 0, members: [], conditions });
   expect(members.map(({ healthy }) => healthy)).toEqual([true, true, true]);
   expect(problems.map(({ message }) => message)).toContain("as last recorded, no quorum");
+});
+
+test("a quorum loss stays the headline when the survivor's pod becomes unready before the operator's next write", () => {
+  const conditions = [{ type: "Available", status: "False", reason: "QuorumLost", message: "no quorum" }];
+  const members = NAMES.map((name) => ({ name, phase: "Running", healthy: false }));
+  const summary = summarize({}, { readyReplicas: 1, members, conditions }, "False");
+  expect(summary).toMatchObject({ stale: false, state: "Critical" });
 });
 
 const condition = (type, status) => ({ type, status, reason: "MembersUnreachable", message: "cut off" });
