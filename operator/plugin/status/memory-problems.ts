@@ -19,7 +19,7 @@ const REMEDY = "Raise spec.resources.limits.memory, and request the same amount.
  */
 export function memoryProblems(evidence: StatusEvidence, nowMs: number): readonly Problem[] {
   const common = { severity: "Warning", command: editCluster(evidence) } as const;
-  const kills = (evidence.pods ?? []).flatMap((pod) => killText(pod, nowMs) ?? []);
+  const kills = (evidence.pods ?? []).flatMap((pod) => killText(evidence, pod, nowMs) ?? []);
   const remedy = `${REMEDY} See docs/troubleshooting.md#oomkilled.`;
   if (kills.length > 0) return [{ ...common, reason: "OOMKilled", message: kills.join("; "), remedy }];
   const share = Math.max(...[...evidence.scrapes.texts.values()].map(indexShare));
@@ -33,8 +33,15 @@ function indexShare(metrics: string): number {
   return (metricValue(metrics, "kvorum_index_memory_bytes") ?? 0) / limitBytes;
 }
 
-function killText({ metadata, spec, status }: MemberPod, nowMs: number): string | undefined {
+function killText(
+  { cluster }: StatusEvidence,
+  { metadata, spec, status }: MemberPod,
+  nowMs: number,
+): string | undefined {
   const { state, lastState } = status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER) ?? {};
+  // While the container is down, the line of the unhealthy member names its exit.
+  if (!state?.running && cluster.status?.members?.some(({ name, healthy }) => name === metadata.name && !healthy))
+    return undefined;
   const { reason, finishedAt } = state?.terminated ?? lastState?.terminated ?? {};
   if (reason !== "OOMKilled" || finishedAt === undefined || nowMs - Date.parse(finishedAt) > REPORTED_FOR_MS)
     return undefined;

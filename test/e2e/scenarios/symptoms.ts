@@ -25,7 +25,7 @@ const BROKEN = [
     "small",
     { resources: { limits: { memory: "24Mi" } } },
     "OOMKilled",
-    /raise its memory limit of 24Mi[^]*OOMKilled: small-0 was killed .* limit of 24Mi\n +Raise spec\.resources/,
+    /MemberUnhealthy: small-0 .*raise its memory limit of 24Mi/,
   ],
   [
     "mistyped",
@@ -60,12 +60,12 @@ async function provokeOutages(test: TestCase): Promise<void> {
   await cluster.waitUntilSettled(3);
   await lookUp(test, "etcdserver: request is too large", /"max-request-bytes":1572864/);
   await cluster.withMemberDown(2, async () => {
-    await lookUp(test, "etcdserver: unhealthy cluster", /MemberUnhealthy: x-2 cannot start.* cordoned/);
+    await lookUp(test, "etcdserver: unhealthy cluster", /PodPending: x-2 cannot start.* cordoned/);
     await cluster.deletePods(1);
     await lookUp(
       test,
       "etcdserver: no leader",
-      /QuorumLost: .*x-1 .*x-2 [^]*quorum-lost\.md#quorumlost[^]*peer became inactive/,
+      /QuorumLost: .*quorum-lost\.md#quorumlost[^]*PodPending: x-1 [^]*PodPending: x-2 [^]*peer became inactive/,
     );
   });
   await cluster.waitUntilSettled(3);

@@ -31,6 +31,14 @@ test("members that were killed for lack of memory are reported together, also if
   ]);
 });
 
+test("a kill stands once while the member's own line reports it", () => {
+  const members = ["x-0", "x-1"].map((name) => ({ name, healthy: false }));
+  const pods = [pod("x-0", { state: exit("OOMKilled", 0) }), pod("x-1", { lastState: exit("OOMKilled", 5) })];
+  const inputs = { cluster: { ...etcdCluster(), status: { members } }, scrapes: { texts: new Map(), failures: [] } };
+  const { problems } = clusterSummary({ ...inputs, pods, nowMs: 0 });
+  expect(problems.find(({ reason }) => reason === "OOMKilled").message).toMatch(/^x-1 was killed [^;]*$/);
+});
+
 test.each([
   [80, []],
   [81, [expect.stringContaining("81% of its memory")]],
