@@ -131,7 +131,10 @@ const FEATURE_OPTIONS: readonly Option[] = [
     status: "works",
   },
   stringOption("namespace", "string to prefix to all keys for namespacing requests"),
-  boolOption("enable-pprof", "Serve CPU and heap profiles under /debug/pprof/ on --listen-addr"),
+  boolOption(
+    "enable-pprof",
+    `Enable runtime profiling data via HTTP server. Address is at client URL + "/debug/pprof/"`,
+  ),
   boolOption(
     "experimental-serializable-ordering",
     "Ensure serializable reads have monotonically increasing store revisions across endpoints.",
