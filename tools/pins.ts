@@ -34,6 +34,10 @@ export const PINS = {
   /** The last series that serves etcd's v2 API. */
   etcd35: ofMinor(ETCD, "3.5.35"),
   earlyEtcd35: held("3.5.21", "from 3.5.26 on, etcd deletes the members that a restore has left in the database"),
+  goOfEtcd: held(
+    "1.26.11",
+    "etcd builds its releases with this series, and Go 1.27 changes its limits on HTTP requests",
+  ),
   /** The module with the load generator, the mixin and the sample configuration. */
   etcdRootModule: held("3.6.8", "the Go module proxy has no later release of this series"),
   raft: ofMinor("etcd-io/raft", "3.6.0"),

@@ -18,6 +18,7 @@ const ETCD_WITH_V2 = `v${PINS.etcd35.version}`;
 const MODULES: readonly GoModule[] = [
   {
     name: "etcd",
+    toolchain: PINS.goOfEtcd.version,
     require: ["server", "etcdctl", "etcdutl"].map((part) => `go.etcd.io/etcd/${part}/v3@${ETCD}`),
     releaseLayout: etcdRelease(ETCD),
     builds: [
@@ -35,6 +36,7 @@ const MODULES: readonly GoModule[] = [
 
 const ETCD_WITH_V2_MODULE: GoModule = {
   name: "etcd-3.5",
+  toolchain: PINS.goOfEtcd.version,
   require: [`go.etcd.io/etcd/server/v3@${ETCD_WITH_V2}`],
   releaseLayout: (_, architecture) => etcdRelease(ETCD_WITH_V2)("etcd", architecture),
   builds: [{ name: "etcd-3.5", path: "go.etcd.io/etcd/server/v3" }],
@@ -81,6 +83,7 @@ export function etcdWithV2(): string {
 
 const ETCD_3_7: GoModule = {
   name: "etcd-3.7",
+  toolchain: PINS.goOfEtcd.version,
   require: ["server", "etcdctl"].map((part) => `go.etcd.io/etcd/${part}/v3@${NEWER_ETCD}`),
   releaseLayout: (name, architecture) => etcdRelease(NEWER_ETCD)(name.replace("-3.7", ""), architecture),
   builds: [

@@ -34,6 +34,8 @@ export interface GoModule {
    * as v0.<minor>.<patch>.
    */
   readonly staging?: string;
+  /** The release of Go that builds the programs, if it is not the installed one. Go downloads it. */
+  readonly toolchain?: string;
   readonly ldflags?: string;
   /** Build tags. */
   readonly tags?: string;
@@ -128,8 +130,8 @@ export function goModuleSource(module: string): string {
 /**
  * Returns a description of the inputs of a build. A program is fetched or built again when this description changes.
  */
-function buildInputs({ require, ldflags, tags = "", sources = [] }: GoModule): string {
-  const requirements = tags === "" ? require : [...require, tags];
+function buildInputs({ require, ldflags, tags, toolchain, sources = [] }: GoModule): string {
+  const requirements = [...require, tags, toolchain].filter(Boolean);
   return `${[...requirements, ldflags ?? "", ...sources.map((file) => readFileSync(file, "utf8"))].join("\n")}\n`;
 }
 
@@ -191,7 +193,11 @@ function build(module: GoModule, missing: readonly GoProgram[]): void {
   const source = join(cacheFolder(), "go", module.name);
   mkdirSync(source, { recursive: true });
   mkdirSync(binFolder(), { recursive: true });
-  const env = { ...GO_ENVIRONMENT, ...(module.architecture && { GOARCH: module.architecture }) };
+  const env = {
+    ...GO_ENVIRONMENT,
+    ...(module.architecture && { GOARCH: module.architecture }),
+    ...(module.toolchain && { GOTOOLCHAIN: `go${module.toolchain}` }),
+  };
   const go = (...args: readonly string[]): string => runGo(source, args, env);
   // `go get` raises this version to the one that the program asks for, so the program keeps the defaults of its releases.
   writeFileSync(join(source, "go.mod"), `module ${module.name}-tools\n\ngo 1.24.0\n`);
