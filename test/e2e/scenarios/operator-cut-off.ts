@@ -63,10 +63,11 @@ async function checkReports(test: TestCase, cluster: ClusterUnderTest, expected:
     `Available and QuorumHealthy are ${statuses.join(" and ")}, and no outage is recorded`,
   );
   const { stdout, text } = await runPlugin(test, ["status", "x"]);
+  const headline = `${expected === "True" ? "Degraded" : "Unknown"} (MembersUnreachable)`;
   test.check(
-    /Unknown \(MembersUnreachable\)\nMembers: +3 of 3 healthy, leader x-[^]*members\.md#membersunreachable/.test(
-      stdout,
-    ) && !/quorumlost|restore|recover/i.test(stdout),
+    stdout.includes(headline) &&
+      /Members: +3 of 3 healthy, leader x-[^]*members\.md#membersunreachable/.test(stdout) &&
+      !/quorumlost|restore|recover/i.test(stdout),
     `the plugin shows healthy members that the operator cannot reach${text}`,
   );
 }
