@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "../../../server/client/client.ts";
 import type { ClientTls } from "../../../server/client/client-tls.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { applicationTls } from "../harness/client-certificate.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";
 import type { NamespaceObjects } from "../harness/namespace-objects.ts";
@@ -202,7 +203,7 @@ export class Observer {
   /** The observation in progress may be seconds old, if it waits for pods that are gone. So this waits for the next one. */
   async #waitForNewObservation(): Promise<void> {
     const count = this.#observations.length + 2;
-    for (let n = 0; n < 400 && this.#observations.length < count; n++) await sleep(100);
+    await waitUntil("the cluster is observed again", () => this.#observations.length >= count);
   }
 
   async #poll(): Promise<void> {
