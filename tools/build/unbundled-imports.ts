@@ -7,8 +7,7 @@ const OPTIONAL_MODULES = ["bufferutil", "utf-8-validate", "@aws-sdk/signature-v4
 
 /** The forms in which bundled code loads a module by name. */
 const LOAD_PATTERNS = [
-  /(?:require|require\$\d{1,3}|\bimport)\("([\w@][\w@/.:-]{0,200})"\)/g,
-  /require[\w$]{0,4}\(\)\)?\("([\w@][\w@/.:-]{0,200})"\)/g,
+  /(?:require[\w$]{0,4}(?:\(\)\)?)?|\bimport)\("([\w@][\w@/.:-]{0,200})"\)/g,
   /createRequire\b.{0,120}\)\("([\w@][\w@/.:-]{0,200})"\)/g,
   /^(?:import |(?:import|export) .{1,2000} from )"([\w@][\w@/.:-]{0,200})";$/gm,
 ];
