@@ -17,7 +17,7 @@ export const scenario: Scenario = {
   title:
     "a HorizontalPodAutoscaler scales from 3 to 5 members and back under writes, and the example proxy serves reads",
   run: async (test) => {
-    const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" } });
+    const cluster = await test.createCluster("x", { replicas: 3, tls: { mode: "Required" }, auth: { enabled: false } });
     await cluster.waitUntilSettled(3);
     await test.apply(readExample("autoscaler"));
     for (const size of [5, 3]) {
