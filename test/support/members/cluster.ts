@@ -79,7 +79,7 @@ export class ClusterMember extends LoggedProcess {
 
   constructor(options: MemberOptions & { readonly command: readonly string[] }) {
     const { name, folder, command } = options;
-    super({ name, command, logPath: join(folder, "log"), env: serverEnvironment() });
+    super({ name, command, logPath: join(folder, "log"), env: serverEnvironment(command) });
     this.folder = folder;
     this.dataDir = options.dataDir ?? join(folder, "data");
     this.clientUrl = options.clientUrl;
@@ -287,9 +287,9 @@ function tlsFlags({ caFile, certFile, keyFile }: ClientTls): readonly string[] {
 /**
  * Returns the harness's environment without the `ETCD_` variables, which a server would read as its own configuration.
  */
-function serverEnvironment(): NodeJS.ProcessEnv {
+function serverEnvironment(command: readonly string[]): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("ETCD_"));
-  // etcd and older releases only warn about this variable.
-  const threads = process.env["KVORUM_IO_THREADS"];
+  // etcd and older releases only warn about this variable. A server refuses it beside its flag.
+  const threads = !command.some((word) => word.startsWith("--io-threads")) && process.env["KVORUM_IO_THREADS"];
   return { UV_THREADPOOL_SIZE: "20", ...(threads && { ETCD_IO_THREADS: threads }), ...Object.fromEntries(inherited) };
 }
