@@ -75,8 +75,6 @@ const LOADS: Readonly<Record<string, (member: ClusterMember) => Promise<void>>> 
     const watch = rawCall(Watch.method.watch, { requestUnion: { case: "createRequest", value: { key: KEY } } });
     return watchAndWrite(member, 3500, withOpenWindows(watch));
   },
-  "1,500 JSON watchers": (member) =>
-    watchAndWrite(member, 1500, postRequest("/v3/watch", `{"create_request":{"key":"a2V5"}}`)),
   async "500 ranges of 1 MB"(member) {
     await putLarge(member.client, 1);
     const range = rawCall(KV.method.range, { key: KEY });
@@ -102,8 +100,12 @@ async function untilIdle(pid: number, periodMs: number): Promise<void> {
 }
 
 /** Returns the peak of a member's anonymous memory under a load, in MiB. */
-async function peakMebibytes(threads: number, applyLoad: (member: ClusterMember) => Promise<void>): Promise<number> {
-  const wrapper = (): readonly string[] => [...reportedMemoryLimit(512), `ETCD_IO_THREADS=${String(threads)}`];
+async function peakMebibytes(
+  threads: number,
+  applyLoad: (member: ClusterMember) => Promise<void>,
+  limitMib = 512,
+): Promise<number> {
+  const wrapper = (): readonly string[] => [...reportedMemoryLimit(limitMib), `ETCD_IO_THREADS=${String(threads)}`];
   const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, wrapper });
   const member = cluster.member(0);
   let peakBytes = 0;
@@ -124,4 +126,11 @@ test.each(Object.entries(LOADS))("%s that stall stay in the same budget with I/O
   const withThreads = await peakMebibytes(2, applyLoad);
   console.log(`${withoutThreads.toFixed(0)} MiB without threads, ${withThreads.toFixed(0)} MiB with two`);
   expect(withThreads).toBeLessThan(withoutThreads + ALLOWANCE_MIB);
+});
+
+// Far from the limit, garbage makes this load's peak vary by 150 MiB, so two runs cannot be compared.
+test("1,000 JSON watchers that stall fit a small member with I/O threads", async () => {
+  const limitMib = 256 + 2 * 25;
+  const request = postRequest("/v3/watch", `{"create_request":{"key":"a2V5"}}`);
+  expect(await peakMebibytes(2, (member) => watchAndWrite(member, 1000, request), limitMib)).toBeLessThan(limitMib);
 });
