@@ -60,8 +60,8 @@ export class ClusterUnderTest {
     return new Map(members.flatMap(({ name, id }) => (id === undefined ? [] : [[name, id] as const])));
   }
 
-  async events(reason: string): Promise<readonly KubeEvent[]> {
-    return (await this.#test.objects.events(this.name)).filter((event) => event.reason === reason);
+  events(reason: string, atLeast?: number): Promise<readonly KubeEvent[]> {
+    return this.#test.objects.events(this.name, reason, atLeast);
   }
 
   async scale(replicas: number): Promise<void> {

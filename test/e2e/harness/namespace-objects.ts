@@ -1,6 +1,7 @@
 import { LABELS } from "../../../operator/types/names.ts";
 import type { EtcdBackup } from "../../../operator/types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Claim, KubeEvent, List, Pod, Secret, StatefulSet } from "./kube-objects.ts";
 import type { KubeReader } from "./kube-reader.ts";
 
@@ -52,14 +53,18 @@ export class NamespaceObjects {
     return (await this.#reader.get<List<Claim>>(this.#clusterListPath("persistentvolumeclaims", cluster))).items;
   }
 
-  /** Returns the events about an object, oldest first. */
-  async events(regarding: string): Promise<readonly KubeEvent[]> {
-    const { items } = await this.#reader.get<List<KubeEvent>>(
-      `/apis/events.k8s.io/v1/namespaces/${this.#namespace}/events`,
-    );
-    return items
-      .filter((event) => event.regarding?.name === regarding)
-      .toSorted((a, b) => eventTimestamp(a).localeCompare(eventTimestamp(b)));
+  /**
+   * Returns the events about an object with a reason, oldest first. Waits until there are `atLeast` of them, because
+   * the operator sends an event after it has written the status.
+   */
+  events(regarding: string, reason: string, atLeast = 1): Promise<readonly KubeEvent[]> {
+    return waitUntil(`${regarding} has ${atLeast} or more events ${reason}`, async () => {
+      const path = `/apis/events.k8s.io/v1/namespaces/${this.#namespace}/events`;
+      const events = (await this.#reader.get<List<KubeEvent>>(path)).items
+        .filter((event) => event.regarding?.name === regarding && event.reason === reason)
+        .toSorted((a, b) => eventTimestamp(a).localeCompare(eventTimestamp(b)));
+      return events.length >= atLeast && events;
+    });
   }
 
   #clusterListPath(plural: string, cluster: string): string {

@@ -1,4 +1,3 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
@@ -29,7 +28,7 @@ async function revertStalledRollout(test: TestCase, cluster: ClusterUnderTest): 
   test.check(unchangedCount === 2, `one pod was replaced, ${String(unchangedCount)} were not`);
   test.check(findCondition(status?.conditions, "Available")?.status === "True", "the cluster is Available");
   test.check(findCondition(status?.conditions, "QuorumHealthy")?.status === "True", "its quorum is healthy");
-  await waitUntil("RolloutStalled is reported", async () => (await cluster.events("RolloutStalled"))[0]);
+  await cluster.events("RolloutStalled");
   await cluster.patch({ image: { repository: null } });
   const time = await cluster.waitUntilSettled(3);
   test.report(`the previous image repairs the cluster in ${time}`);

@@ -1,5 +1,4 @@
 import type { Scenario } from "../harness/scenario.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
 
 const AVAILABLE_MAX_MS = 120_000;
 
@@ -17,10 +16,7 @@ export const scenario: Scenario = {
     );
     await cluster.waitUntilSettled(3);
     test.report(`the cluster has three voters after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-    const memberAddedEvents = await waitUntil("MemberAdded is reported three times", async () => {
-      const events = await cluster.events("MemberAdded");
-      return events.length >= 3 ? events : undefined;
-    });
+    const memberAddedEvents = await cluster.events("MemberAdded", 3);
     test.check(memberAddedEvents.length === 3, `MemberAdded is reported ${String(memberAddedEvents.length)} times`);
     const { endpoints, members = [] } = await cluster.status();
     const clientUrl = `${test.isPlain ? "http" : "https"}://x-client.${test.namespace}.svc:2379`;

@@ -1,5 +1,4 @@
 import type { MemberStatus } from "../../../operator/types/cluster/etcd-cluster-status.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { damageUnreadValue, UNREAD_KEY, writeUnreadValue } from "../harness/damaged-value.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";
@@ -82,7 +81,7 @@ async function waitForReplacement(
 }
 
 async function checkEvents(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  await waitUntil("MemberReplaced is reported", async () => (await cluster.events("MemberReplaced"))[0]);
+  await cluster.events("MemberReplaced");
   const [damaged, verified] = [await cluster.events("DataDamaged"), await cluster.events("VerificationStarted")];
   const notes = [...damaged, ...verified].map(({ note }) => note).join("; ");
   test.check(damaged.length === 1 && verified.length === 3, `the events show the finding and three passes: ${notes}`);

@@ -1,4 +1,3 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
 import { votingMembers } from "../observer/observation.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
@@ -38,10 +37,7 @@ export const scenario: Scenario = {
     );
     test.check(minVoters === 3, `there were always at least three voters (${String(minVoters)})`);
     test.check(cluster.observer.allMemberIds().size === 4, "exactly one member was added");
-    const event = await waitUntil(
-      "MemberReplaced is reported",
-      async () => (await cluster.events("MemberReplaced"))[0],
-    );
+    const [event] = await cluster.events("MemberReplaced");
     test.report(`MemberReplaced: ${event.note ?? ""}`);
   },
 };

@@ -1,5 +1,4 @@
 import { findCondition } from "../harness/cluster-under-test.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
@@ -23,10 +22,7 @@ export const scenario: Scenario = {
     );
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
     test.report(`reported after ${seconds} s: ${findCondition(status?.conditions, "Progressing")?.message ?? ""}`);
-    const [event] = await waitUntil("ObjectRefused is reported", async () => {
-      const events = await cluster.events("ObjectRefused");
-      return events.length > 0 ? events : undefined;
-    });
+    const [event] = await cluster.events("ObjectRefused");
     test.check(event?.type === "Warning", `a warning event reports it too: ${event?.note ?? ""}`);
     await cluster.waitFor("the cluster has five voters", (object) => object.status?.voters === 5);
     test.report("the cluster has five voters");
