@@ -122,6 +122,7 @@ export class Share {
   }
 
   fits({ bytes: connectionBytes, host }: Holding, bytes: number, isPreferred: boolean): boolean {
+    if (host.bytes + bytes > this.capacityBytes * MAX_HOST_FRACTION) return false;
     const ownBytes = (connectionBytes + host.bytes) / (isPreferred ? 4 : 2);
     return fitsThreshold(this.capacityBytes - this.usedBytes, ownBytes, bytes);
   }

@@ -137,6 +137,12 @@ test("calls that reserve a request and then a response in steps all finish, with
   );
 });
 
+test("a response beyond four fifths of the share needs the overdraft, because the share would not count all of it", () => {
+  const { memory, connect } = testMemory(LIMITS);
+  expect(granted(flood(connect("a"), 2, 55 * MB))).toBe(1);
+  expect(memory.responses.heldBytes).toBe(55 * MB);
+});
+
 test("a connection whose client is behind still gets the overdraft for a response that the share cannot hold", () => {
   const slow = testMemory(LIMITS).connect();
   slow.setBuffered(20 * MB, 0);
