@@ -28,7 +28,8 @@ export async function provokeElections(reader: Reader): Promise<void> {
   await agreedLeader(members);
   await reader.lookUp("etcdserver: leader changed", paused, {
     seen,
-    cause: /process pause detected[^]*elected leader/,
+    // A member that resumes may hear of the new leader before its timer notices the pause.
+    cause: /^(?=[^]*process pause detected)[^]*elected leader/,
   });
 }
 
