@@ -105,6 +105,10 @@ export class Share {
     return (this.overdraft?.bytes ?? 0) + Math.max(0, this.unreservedBytes - this.capacityBytes);
   }
 
+  get #maxHostBytes(): number {
+    return Math.floor(this.capacityBytes * MAX_HOST_FRACTION);
+  }
+
   resize(capacityBytes: number): void {
     if (capacityBytes > this.capacityBytes) this.scheduleAdmit();
     this.capacityBytes = capacityBytes;
@@ -116,13 +120,13 @@ export class Share {
     if (bytes < holding.bytes) this.scheduleAdmit();
     host.bytes += bytes - holding.bytes;
     holding.bytes = bytes;
-    const countedBytes = Math.min(host.bytes, Math.floor(this.capacityBytes * MAX_HOST_FRACTION));
+    const countedBytes = Math.min(host.bytes, this.#maxHostBytes);
     this.usedBytes += countedBytes - host.countedBytes;
     host.countedBytes = countedBytes;
   }
 
   fits({ bytes: connectionBytes, host }: Holding, bytes: number, isPreferred: boolean): boolean {
-    if (host.bytes + bytes > this.capacityBytes * MAX_HOST_FRACTION) return false;
+    if (host.bytes + bytes > this.#maxHostBytes) return false;
     const ownBytes = (connectionBytes + host.bytes) / (isPreferred ? 4 : 2);
     return fitsThreshold(this.capacityBytes - this.usedBytes, ownBytes, bytes);
   }
