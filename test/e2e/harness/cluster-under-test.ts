@@ -60,8 +60,12 @@ export class ClusterUnderTest {
     return new Map(members.flatMap(({ name, id }) => (id === undefined ? [] : [[name, id] as const])));
   }
 
-  events(reason: string, atLeast?: number): Promise<readonly KubeEvent[]> {
-    return this.#test.objects.events(this.name, reason, atLeast);
+  events(reason: string): Promise<readonly KubeEvent[]> {
+    return this.#test.objects.events(this.name, reason);
+  }
+
+  waitForEvents(reason: string, atLeast?: number): Promise<readonly KubeEvent[]> {
+    return this.#test.objects.waitForEvents(this.name, reason, atLeast);
   }
 
   async scale(replicas: number): Promise<void> {

@@ -53,16 +53,18 @@ export class NamespaceObjects {
     return (await this.#reader.get<List<Claim>>(this.#clusterListPath("persistentvolumeclaims", cluster))).items;
   }
 
-  /**
-   * Returns the events about an object with a reason, oldest first. Waits until there are `atLeast` of them, because
-   * the operator sends an event after it has written the status.
-   */
-  events(regarding: string, reason: string, atLeast = 1): Promise<readonly KubeEvent[]> {
+  /** Returns the events about an object with a reason, oldest first. */
+  async events(regarding: string, reason: string): Promise<readonly KubeEvent[]> {
+    const path = `/apis/events.k8s.io/v1/namespaces/${this.#namespace}/events`;
+    return (await this.#reader.get<List<KubeEvent>>(path)).items
+      .filter((event) => event.regarding?.name === regarding && event.reason === reason)
+      .toSorted((a, b) => eventTimestamp(a).localeCompare(eventTimestamp(b)));
+  }
+
+  /** Waits for `atLeast` such events, because the operator sends an event after it has written the status. */
+  waitForEvents(regarding: string, reason: string, atLeast = 1): Promise<readonly KubeEvent[]> {
     return waitUntil(`${regarding} has ${atLeast} or more events ${reason}`, async () => {
-      const path = `/apis/events.k8s.io/v1/namespaces/${this.#namespace}/events`;
-      const events = (await this.#reader.get<List<KubeEvent>>(path)).items
-        .filter((event) => event.regarding?.name === regarding && event.reason === reason)
-        .toSorted((a, b) => eventTimestamp(a).localeCompare(eventTimestamp(b)));
+      const events = await this.events(regarding, reason);
       return events.length >= atLeast && events;
     });
   }

@@ -211,7 +211,7 @@ async function loseTwoSegments(test) {
     archive.revision > lost[1].last && archive.recoverableFrom > statusWithGap.archive.time,
     `after ${Math.round((Date.now() - startMs) / 1000)} s a new restorable time range starts at ${archive.recoverableFrom}`,
   );
-  const event = (await test.objects.events("h", "ArchiveGap")).map(({ note }) => note).join("; ");
+  const event = (await test.objects.waitForEvents("h", "ArchiveGap")).map(({ note }) => note).join("; ");
   test.check(event.includes(gap), `the ArchiveGap event names the gap: ${event}`);
   const timeInGap = new Date(lost[0].timeMs).toISOString();
   const { code, stderr } = await runPlugin(test, ["restore", "x", `--to=${timeInGap}`, "--into=never"]);

@@ -28,7 +28,7 @@ async function revertStalledRollout(test: TestCase, cluster: ClusterUnderTest): 
   test.check(unchangedCount === 2, `one pod was replaced, ${String(unchangedCount)} were not`);
   test.check(findCondition(status?.conditions, "Available")?.status === "True", "the cluster is Available");
   test.check(findCondition(status?.conditions, "QuorumHealthy")?.status === "True", "its quorum is healthy");
-  await cluster.events("RolloutStalled");
+  await cluster.waitForEvents("RolloutStalled");
   await cluster.patch({ image: { repository: null } });
   const time = await cluster.waitUntilSettled(3);
   test.report(`the previous image repairs the cluster in ${time}`);

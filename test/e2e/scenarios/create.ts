@@ -16,7 +16,7 @@ export const scenario: Scenario = {
     );
     await cluster.waitUntilSettled(3);
     test.report(`the cluster has three voters after ${((performance.now() - startMs) / 1000).toFixed(1)} s`);
-    const memberAddedEvents = await cluster.events("MemberAdded", 3);
+    const memberAddedEvents = await cluster.waitForEvents("MemberAdded", 3);
     test.check(memberAddedEvents.length === 3, `MemberAdded is reported ${String(memberAddedEvents.length)} times`);
     const { endpoints, members = [] } = await cluster.status();
     const clientUrl = `${test.isPlain ? "http" : "https"}://x-client.${test.namespace}.svc:2379`;

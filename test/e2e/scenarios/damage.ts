@@ -81,8 +81,11 @@ async function waitForReplacement(
 }
 
 async function checkEvents(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
-  await cluster.events("MemberReplaced");
-  const [damaged, verified] = [await cluster.events("DataDamaged"), await cluster.events("VerificationStarted")];
+  await cluster.waitForEvents("MemberReplaced");
+  const [damaged, verified] = [
+    await cluster.waitForEvents("DataDamaged"),
+    await cluster.waitForEvents("VerificationStarted"),
+  ];
   const notes = [...damaged, ...verified].map(({ note }) => note).join("; ");
   test.check(damaged.length === 1 && verified.length === 3, `the events show the finding and three passes: ${notes}`);
 }

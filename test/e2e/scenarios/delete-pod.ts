@@ -38,7 +38,7 @@ async function deleteLeaders(test: TestCase, cluster: ClusterUnderTest): Promise
     await cluster.deletePods(ordinal);
     await cluster.waitUntilRecovered(3, [uid]);
   }
-  const notes = (await cluster.events("QuorumLost", 0)).map(({ note }) => note);
+  const notes = (await cluster.events("QuorumLost")).map(({ note }) => note);
   test.check(notes.length === 0, ["no deletion of a leader's pod is reported as QuorumLost", ...notes].join(": "));
 }
 

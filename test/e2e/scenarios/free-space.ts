@@ -33,7 +33,10 @@ export const scenario: Scenario = {
       const { dbSize, errors } = await client.maintenance.status({});
       test.check(dbSize < MEBIBYTE && errors.length === 0, `${name} has ${String(dbSize)} bytes and no alarm`);
     }
-    const events = [...(await cluster.events("DefragmentationStarted")), ...(await cluster.events("AlarmDisarmed"))];
+    const events = [
+      ...(await cluster.waitForEvents("DefragmentationStarted")),
+      ...(await cluster.waitForEvents("AlarmDisarmed")),
+    ];
     test.report(`events report the recovery: ${events.map(({ note }) => note).join("; ")}`);
   },
 };

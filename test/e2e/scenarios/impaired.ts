@@ -54,7 +54,7 @@ async function checkReports(test: TestCase, cluster: ClusterUnderTest): Promise<
     rows.join() === "true none,false NoLeader,true none",
     `the members' health and impairments: ${rows.join()}`,
   );
-  const [event] = await cluster.events("MemberImpaired");
+  const [event] = await cluster.waitForEvents("MemberImpaired");
   test.check(event.note.startsWith("x-1 is impaired"), `the event names the member: ${event.note}`);
   const { stdout, text } = await runPlugin(test, ["status", "x"]);
   test.check(/MemberImpaired: x-1 .*members\.md#memberimpaired/.test(stdout), `the plugin names the runbook${text}`);

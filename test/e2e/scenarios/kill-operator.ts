@@ -86,7 +86,7 @@ async function interruptBackup(test: TestCase): Promise<void> {
   await killOperator(test, "after-create-backup-job", () => test.applyKvorum("EtcdBackup", "first", spec));
   const backup = await waitForVerifiedBackup(test, "first", 180_000);
   test.report(`I8 the backup is still Verified, at revision ${String(backup.revision)}`);
-  const uploads = (await test.objects.events("first", "BackupCompleted")).length;
+  const uploads = (await test.objects.waitForEvents("first", "BackupCompleted")).length;
   test.check(uploads === 1, `it was stored once (BackupCompleted: ${String(uploads)})`);
 }
 

@@ -37,7 +37,7 @@ export const scenario: Scenario = {
     );
     test.check(minVoters === 3, `there were always at least three voters (${String(minVoters)})`);
     test.check(cluster.observer.allMemberIds().size === 4, "exactly one member was added");
-    const [event] = await cluster.events("MemberReplaced");
+    const [event] = await cluster.waitForEvents("MemberReplaced");
     test.report(`MemberReplaced: ${event.note ?? ""}`);
   },
 };

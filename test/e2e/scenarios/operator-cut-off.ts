@@ -42,7 +42,7 @@ export const scenario: Scenario = {
     await waitForReason(test, "Ready", "ClusterAvailable");
     test.check(uids(await cluster.pods()) === uids(pods), "no pod was restarted");
     test.check((await countAlarms(cluster)) === alarmsBefore, `there is no new event ${FALSE_ALARMS.join(", ")}`);
-    await cluster.events("MembersUnreachable");
+    await cluster.waitForEvents("MembersUnreachable");
     const { failures } = await clients.since(fromMs);
     test.check(failures.length === 0, [`${failures.length} calls failed`, ...failures.slice(0, 3)].join(", "));
   },
@@ -73,5 +73,5 @@ async function checkReports(test: TestCase, cluster: ClusterUnderTest, expected:
 }
 
 async function countAlarms(cluster: ClusterUnderTest): Promise<number> {
-  return (await Promise.all(FALSE_ALARMS.map((reason) => cluster.events(reason, 0)))).flat().length;
+  return (await Promise.all(FALSE_ALARMS.map((reason) => cluster.events(reason)))).flat().length;
 }

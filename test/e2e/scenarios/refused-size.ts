@@ -22,7 +22,7 @@ export const scenario: Scenario = {
     );
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
     test.report(`reported after ${seconds} s: ${findCondition(status?.conditions, "Progressing")?.message ?? ""}`);
-    const [event] = await cluster.events("ObjectRefused");
+    const [event] = await cluster.waitForEvents("ObjectRefused");
     test.check(event?.type === "Warning", `a warning event reports it too: ${event?.note ?? ""}`);
     await cluster.waitFor("the cluster has five voters", (object) => object.status?.voters === 5);
     test.report("the cluster has five voters");

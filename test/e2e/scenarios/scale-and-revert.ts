@@ -45,7 +45,7 @@ async function removeLeader(test: TestCase, cluster: ClusterUnderTest): Promise<
   const [term, fromMs] = [await cluster.raftTerm(), performance.now()];
   await cluster.scale(1);
   const time = await cluster.waitUntilSettled(1);
-  const [moved] = await cluster.events("LeaderMoved");
+  const [moved] = await cluster.waitForEvents("LeaderMoved");
   const termIncrease = (await cluster.raftTerm()) - term;
   const gapMs = cluster.observer.writer.longestGapMs(fromMs);
   test.report(`one member after ${time}; leadership was transferred: ${moved.note}`);

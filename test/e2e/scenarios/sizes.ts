@@ -70,7 +70,7 @@ async function hibernateAndResume(test: TestCase, cluster: ClusterUnderTest): Pr
 async function scaleToTwo(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   await cluster.scale(2);
   const time = await cluster.waitUntilSettled(2);
-  const [warning] = await cluster.events("EvenSize");
+  const [warning] = await cluster.waitForEvents("EvenSize");
   test.check(warning?.type === "Warning", `2 is accepted (${time}) with a warning: ${warning?.note ?? ""}`);
 }
 

@@ -47,7 +47,7 @@ export const scenario: Scenario = {
     );
     const reason = findCondition(damaged?.conditions, "Failed")?.reason;
     test.check(reason === "VolumeUnreadable", `the volume of x-0 is skipped: ${String(damaged?.message)}`);
-    const [event] = await recoveredCluster.events("VolumeNotBackedUp");
+    const [event] = await recoveredCluster.waitForEvents("VolumeNotBackedUp");
     test.check(event?.note?.includes("x-0") === true, `an event reports the skipped volume: ${String(event?.note)}`);
     await test.checkInvariants(recoveredCluster, { except: ["I3", "I4"] });
   },
