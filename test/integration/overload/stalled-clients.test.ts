@@ -11,7 +11,7 @@ import { callFrames, GREETING, postRequest, rawCall, type RawCall } from "../../
 import { FRAME, frame } from "../../support/network/http2-frames.ts";
 import { processCpuSeconds, processMemory } from "../../support/processes/process-stats.ts";
 import { KEY, MEGABYTE, putLarge } from "./greedy-clients.ts";
-import { reportedMemoryLimit } from "../../support/processes/reported-memory-limit.ts";
+import { reportedMemoryLimit, smallMemoryMib } from "../../support/processes/reported-memory-limit.ts";
 
 const MIB = 1024 * 1024;
 /** The threads' own heaps and rings, their side of thousands of connections, and the noise of garbage collection. */
@@ -105,8 +105,9 @@ async function peakMebibytes(
   applyLoad: (member: ClusterMember) => Promise<void>,
   limitMib = 512,
 ): Promise<number> {
-  const wrapper = (): readonly string[] => [...reportedMemoryLimit(limitMib), `ETCD_IO_THREADS=${String(threads)}`];
-  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, wrapper });
+  const flags = [`--io-threads=${threads}`];
+  const wrapper = () => reportedMemoryLimit(limitMib);
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, flags, wrapper });
   const member = cluster.member(0);
   let peakBytes = 0;
   const sampler = setInterval(() => (peakBytes = Math.max(peakBytes, processMemory(member.pid).anonymous)), 20);
@@ -130,7 +131,7 @@ test.each(Object.entries(LOADS))("%s that stall stay in the same budget with I/O
 
 // Far from the limit, garbage makes this load's peak vary by 150 MiB, so two runs cannot be compared.
 test("1,000 JSON watchers that stall fit a small member with I/O threads", async () => {
-  const limitMib = 256 + 2 * 25;
+  const limitMib = smallMemoryMib(2);
   const request = postRequest("/v3/watch", `{"create_request":{"key":"a2V5"}}`);
   expect(await peakMebibytes(2, (member) => watchAndWrite(member, 1000, request), limitMib)).toBeLessThan(limitMib);
 });

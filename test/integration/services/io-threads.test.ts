@@ -11,12 +11,10 @@ import { startCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 
-const withThreads = () => ["env", "ETCD_IO_THREADS=2"];
-
 test("a member with I/O threads serves gRPC and HTTP under mutual TLS, reports each thread, and exits cleanly", async () => {
   const ca = await TestCA.make(tempFolder(), "ca");
   const tls = { caFile: ca.caFile, ...(await ca.issue("root", ["127.0.0.1", "localhost"])) };
-  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, wrapper: withThreads });
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, flags: ["--io-threads=2"] });
   const member = cluster.member(0);
   const curl = async (path, ...args) => {
     const files = ["--cacert", tls.caFile, "--cert", tls.certFile, "--key", tls.keyFile];
@@ -51,8 +49,8 @@ test("the probes fail while an I/O thread is stuck in a read, but not for a shor
   await ca.revoke(crlFile, [await ca.issue("revoked", [])]);
   const crl = readFileSync(crlFile);
   const probes = `http://127.0.0.1:${String((await freePorts(1))[0])}`;
-  const flags = [`--client-crl-file=${crlFile}`, `--listen-metrics-urls=${probes}`];
-  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, flags, wrapper: withThreads });
+  const flags = [`--client-crl-file=${crlFile}`, `--listen-metrics-urls=${probes}`, "--io-threads=2"];
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, flags });
   const probe = async (path: string) => {
     const response = await fetch(probes + path);
     return { status: response.status, text: await response.text() };

@@ -27,9 +27,8 @@ test.each([0, 2])("a member with %i I/O threads keeps sockets alive, and logs no
   const ca = await TestCA.make(tempFolder(), "ca");
   const tls = { caFile: ca.caFile, ...(await ca.issue("root", ["127.0.0.1", "localhost"])) };
   const metricsUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-  const flags = [`--listen-metrics-urls=${metricsUrl}`];
-  const wrapper = (): readonly string[] => ["env", `ETCD_IO_THREADS=${threads}`];
-  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, flags, wrapper });
+  const flags = [`--listen-metrics-urls=${metricsUrl}`, `--io-threads=${threads}`];
+  const cluster = await startCluster({ binary: serverBinary("kvorum"), size: 1, tls, flags });
   const member = cluster.member(0);
 
   for (const url of [member.clientUrl, member.peerUrl, metricsUrl]) {

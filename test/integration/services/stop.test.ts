@@ -11,8 +11,8 @@ import { freePorts } from "../../support/network/free-ports.ts";
 const PUT = JSON.stringify({ key: btoa("k"), value: btoa("v") });
 const WATCH = JSON.stringify({ create_request: { key: btoa("quiet") } });
 
-function start(flags, size = 1, wrapper?) {
-  return createCluster({ binary: serverBinary("kvorum"), size, flags, wrapper });
+function start(flags, size = 1) {
+  return createCluster({ binary: serverBinary("kvorum"), size, flags });
 }
 
 async function responseOf(outgoing) {
@@ -23,7 +23,7 @@ async function responseOf(outgoing) {
 test.each([0, 2])("a stopping member with %i I/O threads is unready, and finishes JSON calls", async (threads) => {
   const [httpUrl, metricsUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const urls = [`--listen-client-http-urls=${httpUrl}`, `--listen-metrics-urls=${metricsUrl}`];
-  const cluster = await start(urls, 1, () => ["env", `ETCD_IO_THREADS=${threads}`]);
+  const cluster = await start([...urls, `--io-threads=${threads}`]);
   await cluster.start();
   const member = cluster.member(0);
   const agent = new Agent({ keepAlive: true });

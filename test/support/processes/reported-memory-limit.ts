@@ -1,7 +1,12 @@
 import { withNodeOptions } from "./node-options.ts";
 
-/** The limit of a small member. Each I/O thread takes 25 MiB from the memory that the budgets divide. */
-export const SMALL_MEMORY_MIB = 256 + 25 * Number(process.env["KVORUM_IO_THREADS"] ?? 0);
+/** Returns the limit of a small member. Each I/O thread takes 25 MiB from the memory that the budgets divide. */
+export function smallMemoryMib(ioThreads: number): number {
+  return 256 + 25 * ioThreads;
+}
+
+/** That limit with the I/O threads that this run gives to members. */
+export const SMALL_MEMORY_MIB = smallMemoryMib(Number(process.env["KVORUM_IO_THREADS"] ?? 0));
 
 /**
  * Returns a command prefix that makes a Node program detect a container's memory limit. The kernel does not enforce that
