@@ -30,7 +30,10 @@ export class RaftHttp {
   /** Serves a request. Returns false if its path is not a Raft endpoint. */
   async serve(exchange: Exchange): Promise<boolean> {
     const { path } = exchange;
-    if (path === "/raft") await this.#serveMessage(exchange);
+    // A halted member stays up. If it accepted messages, its peers would count it as active after each one.
+    if (this.#options.network.isClosed && path.startsWith("/raft"))
+      sendError(exchange, 503, "the member has left Raft: its log gives the cause");
+    else if (path === "/raft") await this.#serveMessage(exchange);
     else if (path === "/raft/snapshot") await this.#serveSnapshot(exchange);
     else if (path === "/raft/probing") this.#serveProbe(exchange);
     else if (path.startsWith("/raft/stream/")) this.#serveStream(exchange);

@@ -115,6 +115,21 @@ test.each([
   expect(response.headers["x-etcd-cluster-id"]).toBe("ddf4329fc855aa38");
 });
 
+test.each([
+  ["POST", "/raft"],
+  ["POST", "/raft/snapshot"],
+  ["GET", "/raft/stream/message/1"],
+  ["GET", "/raft/probing"],
+])("a member that has left Raft refuses %s %s", async (method, path) => {
+  const member2 = await TestMember.start(N2);
+  await member2.network.close();
+  const response = await send(member2, method, path, {
+    headers: COMPATIBLE_HEADERS,
+    body: encodeMessage(heartbeat(1)),
+  });
+  expect(response.status).toBe(503);
+});
+
 test("the log names the address of a peer from another cluster, and both cluster IDs", async () => {
   const warn = vi.spyOn(silentLogger, "warn");
   onTestFinished(() => warn.mockRestore());
