@@ -130,6 +130,8 @@ test.concurrent.for(["leader", "follower"])(
     const [lost, first, second] = [0, 1, 2].map((offset) => cluster.member((index + offset) % 3));
     remove(lost.dataDir);
     await lost.logged(LOSS_LINE, 5000);
+    const lostId = statuses[index].header.memberId;
+    await expect.poll(async () => (await first.client.status()).leader).not.toBeOneOf([0n, lostId]);
     await first.client.put("key", "with two members", 20_000);
     expect(await probe(lost, "/readyz")).toBe(503);
     await expect(lost.client.put("key", "through the lost member", 2000)).rejects.toThrow(/./);

@@ -22,7 +22,7 @@ const ALLOWANCE_MIB = 150;
  * megabytes for each, and Node cannot set that size. The member is paused while they send, so all input arrives at once.
  */
 const CLIENTS = `
-import os, resource, signal, socket, sys, time
+import http.client, os, resource, signal, socket, sys, time
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
 parent, request, clients = os.getppid(), sys.stdin.buffer.read(), []
 for _ in range(int(sys.argv[2])):
@@ -34,7 +34,10 @@ for _ in range(int(sys.argv[2])):
     clients.append(client)
 # These bytes show the protocol, and end the setup of the connection.
 for client in clients: client.send(request[:3])
-time.sleep(3)
+# The member accepts connections in order, so it responds on a later one only after it has accepted these.
+last = http.client.HTTPConnection("127.0.0.1", int(sys.argv[1]))
+last.request("GET", "/version")
+last.getresponse()
 os.kill(int(sys.argv[3]), signal.SIGSTOP)
 for client in clients:
     try: client.send(request[3:], socket.MSG_DONTWAIT)
