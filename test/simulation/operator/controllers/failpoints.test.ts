@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
 import { RESTORE_WITH_USERS } from "./disasters/access-course.ts";
-import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
+import { EVERY_KILL_POINT, runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 import { FINISH_TLS_TAKEOVER } from "./tls-source.ts";
 import { CANCEL_FAILOVER, FAIL_OVER_IN_PLACE, MOVE_TO_STANDBY } from "./two-sites.ts";
@@ -17,7 +17,7 @@ for (const scenario of [
   FAIL_OVER_IN_PLACE,
   CANCEL_FAILOVER,
 ]) {
-  test(`${scenario.name}: reaches the same final state wherever the operator is killed`, async () => {
+  test(`${scenario.name}: reaches the same final state wherever the operator is killed`, EVERY_KILL_POINT, async () => {
     const baseline = await runScenario(scenario);
     for (const killPoint of baseline.killPoints) reached.add(killPoint.split(" ")[0] ?? "");
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { PLAIN } from "../../../support/operator/operator-objects.ts";
-import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
+import { EVERY_KILL_POINT, runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { BAD_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
@@ -354,7 +354,7 @@ const KILL_SCENARIOS = [
 ];
 
 for (const { name, run } of process.env["KVORUM_RENEWAL"] === "all" ? KILL_SCENARIOS : []) {
-  test(`${name}: reaches the same final state wherever the operator is killed`, async () => {
+  test(`${name}: reaches the same final state wherever the operator is killed`, EVERY_KILL_POINT, async () => {
     const scenario = { name, prepare: (newSimulation) => createCluster(newSimulation), run };
     const baseline = await runScenario(scenario);
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);

@@ -23,6 +23,9 @@ export async function runScenario({ name, prepare, run }: Scenario, killAt?: Kil
   }
 }
 
+/** The options of a test that calls `findDivergingKillPoints`. Its timeout must cover dozens of runs on a slow machine. */
+export const EVERY_KILL_POINT = { timeout: 900_000 };
+
 /**
  * Reruns the scenario once for each kill point. Returns the points that lead to a different final state, with the
  * differences.

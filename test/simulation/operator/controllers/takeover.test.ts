@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { namespaceUrl } from "../../../../operator/etcd/namespace-url.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
-import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
+import { EVERY_KILL_POINT, runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { Simulation } from "./simulation.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 
@@ -201,7 +201,7 @@ const ENDINGS = {
 };
 
 for (const [name, endTakeover] of process.env["KVORUM_TAKEOVER"] === "all" ? Object.entries(ENDINGS) : []) {
-  test(`${name} reaches the same final state wherever the operator is killed`, { timeout: 900_000 }, async () => {
+  test(`${name} reaches the same final state wherever the operator is killed`, EVERY_KILL_POINT, async () => {
     const scenario = { name, prepare, run: () => startAndHold().then(endTakeover) };
     const baseline = await runScenario(scenario);
     expect(await findDivergingKillPoints(scenario, baseline)).toEqual([]);
