@@ -71,7 +71,7 @@ test.concurrent.for<[string, (dataDir: string, wal: string) => void]>([
 test.concurrent("a snapshot has the large values that the member has never read", async (context) => {
   const member = await loneMember(context);
   await (await member.start()).put({ large: LARGE });
-  await expect.poll(() => filesEndingWith(member.server.dataDir, ".val")).not.toEqual([]);
+  await context.expect.poll(() => filesEndingWith(member.server.dataDir, ".val")).not.toEqual([]);
   await member.server.client.call(Maintenance.method.defragment, {});
   remove(member.server.dataDir);
   await member.server.logged(LOSS_LINE, 5000);
@@ -131,7 +131,7 @@ test.concurrent.for(["leader", "follower"])(
     remove(lost.dataDir);
     await lost.logged(LOSS_LINE, 5000);
     const lostId = statuses[index].header.memberId;
-    await expect.poll(async () => (await first.client.status()).leader).not.toBeOneOf([0n, lostId]);
+    await context.expect.poll(async () => (await first.client.status()).leader).not.toBeOneOf([0n, lostId]);
     await first.client.put("key", "with two members", 20_000);
     expect(await probe(lost, "/readyz")).toBe(503);
     await expect(lost.client.put("key", "through the lost member", 2000)).rejects.toThrow(/./);

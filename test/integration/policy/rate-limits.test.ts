@@ -151,7 +151,7 @@ describe.concurrent("rate limits", () => {
     expect(values).toEqual([2, 10_014, 10_073, 1, undefined]);
   });
 
-  test("a watch beyond the limit is refused until another is canceled or its stream ends", async () => {
+  test("a watch beyond the limit is refused until another is canceled or its stream ends", async (context) => {
     const { client, metric } = open();
     {
       using watches = openWatches(client);
@@ -167,7 +167,7 @@ describe.concurrent("rate limits", () => {
       await watches.next();
       expect(await create()).toMatchObject({ created: true, canceled: false });
     }
-    await expect.poll(async () => (await metric("watches"))["/watches/a/"]).toBeUndefined();
+    await context.expect.poll(async () => (await metric("watches"))["/watches/a/"]).toBeUndefined();
   });
 
   test("a new watch waits for its rate, unless that would delay another watch on its stream", async () => {
