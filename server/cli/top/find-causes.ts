@@ -1,4 +1,5 @@
 import { CALL_WAITS, type CallWait } from "../../base/call-usage.ts";
+import { STALL_MS } from "../../base/io-latency.ts";
 import type { ReportResponse } from "../../proto/gen/kvorum_activity_pb.js";
 import type { Finding } from "./finding.ts";
 import { findLoad, findUnread } from "./load-findings.ts";
@@ -13,7 +14,6 @@ const SLOW_EVENT_LOOP_MS = 10;
 const SLOW_WAL_MS = 25;
 /** A few appends say little about a disk, so their mean counts only if it amounts to a stall. */
 const MIN_WAL_APPENDS = 10;
-const STALLED_WAL_MS = 1000;
 const SLOW_LINK_MS = 20;
 /** Memory and rate limits delay only some calls, so they count if this many calls wait for them on average. */
 const WAITING_CALLS = 0.2;
@@ -76,7 +76,7 @@ function findCpuShortage(report: ReportResponse): readonly Finding[] {
 function findSlowDisk(report: ReportResponse): readonly Finding[] {
   const { name, walMs, waitsMs } = memberFigures(report);
   // The WAL's time leaves out only the thread's last stretch of work, so a busy thread lengthens it.
-  if (walMs - waitsMs.eventLoop < (report.walAppends < MIN_WAL_APPENDS ? STALLED_WAL_MS : SLOW_WAL_MS)) return [];
+  if (walMs - waitsMs.eventLoop < (report.walAppends < MIN_WAL_APPENDS ? STALL_MS : SLOW_WAL_MS)) return [];
   const text = `${name} has a slow disk, on which a write to the WAL takes ${figure(walMs)} ms`;
   return [{ cause: "disk", members: [name], text, remedy: WAITS.disk[1] }];
 }

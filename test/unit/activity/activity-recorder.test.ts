@@ -124,3 +124,20 @@ test("the recorder stays under 4 MiB with ever new clients and keys of 10 KB", a
   expect((await heapBytes()) - before).toBeLessThan(4 * 2 ** 20);
   expect(report().clients).toHaveLength(64);
 });
+
+test.each([
+  ["a sync that has been pending for 37 ms", "sleep", 37, 0.002],
+  ["a sync whose result has waited 3 s for the thread", "work", 3000, 0.002],
+  ["a stall of 3 s", "sleep", 3000, 3],
+])("during %s, the report has the right time for the WAL", async (_, activity, pendingMs, walSeconds) => {
+  const thread = testRecorder();
+  for (let append = 0; append < 100; append++) {
+    const synced = Promise.resolve();
+    thread.sources.wal.watch(synced);
+    thread.sleep(2);
+    await synced;
+  }
+  thread.sources.wal.watch(new Promise(() => {}));
+  thread[activity](pendingMs);
+  expect(thread.report()).toMatchObject({ walAppends: 100, walSeconds });
+});
