@@ -2,11 +2,8 @@ import type { JobOutcome } from "../plan/backup/job-outcome.ts";
 import { jobOutcome, type StoredJob } from "./backup/backup-job-outcome.ts";
 import type { StoredPod } from "./cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
-import { creationFailure } from "./cluster/observe/pod-creation-problem.ts";
+import { creationFailure, POD_EXPECTED_MS } from "./cluster/observe/pod-creation-problem.ts";
 import { strandedPods } from "./stranded-pods.ts";
-
-/** If a Job has no pod after this time, its events are searched for the cause. */
-const POD_EXPECTED_MS = 10_000;
 
 /**
  * Observes the outcome of a Job. If the Job cannot create a pod, for example because of a missing ServiceAccount or a

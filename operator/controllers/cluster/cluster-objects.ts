@@ -117,6 +117,11 @@ export function observedPod(
   };
 }
 
+/** Checks whether the member's own container runs. A sidecar may run while the kubelet still pulls the member's image. */
+export function isContainerRunning({ status }: StoredPod): boolean {
+  return status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER)?.state?.running !== undefined;
+}
+
 function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCrashed" | "isFirstCrash"> {
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   const hasCrashed = status?.containerStatuses?.some(({ lastState }) => (lastState?.terminated?.exitCode ?? 0) !== 0);

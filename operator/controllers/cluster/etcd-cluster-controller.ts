@@ -28,7 +28,7 @@ import { RefusalTracker } from "./refusal-tracker.ts";
 import { stepRefusal, type RefusalDetails } from "../step-refusal.ts";
 import { writeStatus } from "../write-status.ts";
 import { ProgressTracker } from "./progress-tracker.ts";
-import { UnresponsiveTracker } from "./unresponsive-tracker.ts";
+import { SinceTracker } from "./since-tracker.ts";
 import { StepError } from "./steps/step-error.ts";
 import { StepTracker } from "./step-tracker.ts";
 import { observeSetup } from "./observe/observe-setup.ts";
@@ -56,7 +56,8 @@ export class EtcdClusterController {
   readonly #statsRefreshedMs = new Map<string, number>();
   readonly #steps = new StepTracker();
   readonly #refusals = new RefusalTracker();
-  readonly #unresponsive = new UnresponsiveTracker();
+  readonly #unresponsive = new SinceTracker<string>();
+  readonly #missing = new SinceTracker<number>();
   readonly #progress = new ProgressTracker();
   readonly #authentication = new ExpiringCache<AuthState>(AUTH_CACHE_TTL_MS);
   readonly #nodes: NodeReader;
@@ -84,6 +85,7 @@ export class EtcdClusterController {
     const trackers = {
       refusals: this.#refusals,
       unresponsive: this.#unresponsive,
+      missing: this.#missing,
       progress: this.#progress,
       authentication: this.#authentication,
       nodes: this.#nodes,
@@ -106,6 +108,7 @@ export class EtcdClusterController {
     this.#steps.forget(uid);
     this.#refusals.forget(uid);
     this.#unresponsive.forget(uid);
+    this.#missing.forget(uid);
     this.#progress.forget(uid);
     this.#authentication.forget(uid);
     return undefined;

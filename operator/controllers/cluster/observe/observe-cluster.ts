@@ -17,6 +17,7 @@ import { durationMs } from "../../../types/schema/duration.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
 import {
+  isContainerRunning,
   memberOrdinals,
   observedPod,
   observedStatefulSet,
@@ -48,7 +49,7 @@ import type { ExpiringCache } from "../../../kube/expiring-cache.ts";
 import type { IdentityProber } from "../identity-prober.ts";
 import type { ProgressTracker } from "../progress-tracker.ts";
 import type { RefusalTracker } from "../refusal-tracker.ts";
-import type { UnresponsiveTracker } from "../unresponsive-tracker.ts";
+import type { SinceTracker } from "../since-tracker.ts";
 import { desiredObjects } from "../desired-objects.ts";
 import { observePartner } from "./observe-partner.ts";
 import { observeReplacement } from "./observe-replacement.ts";
@@ -75,7 +76,10 @@ export interface Observed {
  */
 export interface ObserverTrackers {
   readonly refusals: RefusalTracker;
-  readonly unresponsive: UnresponsiveTracker;
+  /** The UIDs of the pods that do not respond although their containers run. */
+  readonly unresponsive: SinceTracker<string>;
+  /** The StatefulSet's ordinals that have no pod. */
+  readonly missing: SinceTracker<number>;
   readonly progress: ProgressTracker;
   readonly authentication: ExpiringCache<AuthState>;
   readonly nodes: NodeReader;
@@ -89,7 +93,7 @@ export interface ObserverTrackers {
 export async function observeCluster(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { refusals, authentication, nodes, prober, ...podTrackers }: ObserverTrackers,
+  { refusals, authentication, nodes, prober, missing, ...podTrackers }: ObserverTrackers,
 ): Promise<Observed> {
   const objects = objectsWithSecrets(dependencies, cluster);
   const recorded = recordedState(cluster, objects);
@@ -108,7 +112,7 @@ export async function observeCluster(
   const changeFor = (desired: EtcdCluster): TemplateChange | undefined =>
     objects.statefulSet && observeTemplate(dependencies, withAuth(desired, auth), objects.statefulSet, objects);
   const change = changeFor(cluster);
-  const problem = await podCreationProblem(dependencies, objects.statefulSet, probes.length);
+  const problem = await podCreationProblem(dependencies, cluster.metadata.uid, objects, missing);
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstOrdinalWithoutCertificate);
   const nowMs = dependencies.clock.unixMs();
   const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
@@ -203,8 +207,10 @@ function observedPods(
   { unresponsive, progress }: Pick<ObserverTrackers, "unresponsive" | "progress">,
   nowMs: number,
 ): readonly Pod[] {
-  const unreachable = probes.filter(({ process }) => process.kind === "Unreachable").map(({ pod }) => pod);
-  const unresponsiveSince = unresponsive.update(cluster.metadata.uid, unreachable, nowMs);
+  const silent = probes
+    .filter(({ pod, process }) => process.kind === "Unreachable" && isContainerRunning(pod))
+    .map(({ pod }) => pod.metadata.uid);
+  const unresponsiveSince = unresponsive.update(cluster.metadata.uid, silent, nowMs);
   const reports = new Map(
     probes.map(({ pod, process }) => [pod.metadata.uid, "progress" in process ? process.progress : undefined]),
   );

@@ -1,19 +1,32 @@
-import type { StoredStatefulSet } from "../cluster-objects.ts";
+import type { ClusterObjects, StoredStatefulSet } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import type { SinceTracker } from "../since-tracker.ts";
 import { objectEvents } from "./object-events.ts";
 
 /**
+ * The events are searched for a cause only once a pod has been missing for this long. A failure may pass by itself, as
+ * while the pod's claim is being deleted. The events do not always show that: their times have whole seconds, and
+ * Kubernetes drops some.
+ */
+export const POD_EXPECTED_MS = 10_000;
+
+/**
  * Returns the API server's explanation of why a StatefulSet cannot create its pods, such as a quota, a policy or a
- * forbidden security context. Only the StatefulSet's events contain it. Undefined if all pods exist or no event reports
- * a failure.
+ * forbidden security context. Only the StatefulSet's events contain it. Undefined if no pod is overdue or no event
+ * reports a failure.
  */
 export async function podCreationProblem(
-  { client }: Pick<ControllerDependencies, "client">,
-  set: StoredStatefulSet | undefined,
-  podCount: number,
+  { client, clock }: Pick<ControllerDependencies, "client" | "clock">,
+  clusterUid: string,
+  { statefulSet, pods }: Pick<ClusterObjects, "statefulSet" | "pods">,
+  missing: SinceTracker<number>,
 ): Promise<string | undefined> {
-  if (!set || podCount >= (set.spec?.replicas ?? 0)) return undefined;
-  return creationFailure(client, "StatefulSet", set.metadata);
+  const nowMs = clock.unixMs();
+  const ordinals = Array.from({ length: statefulSet?.spec?.replicas ?? 0 }, (_, ordinal) => ordinal);
+  const withoutPod = ordinals.filter((ordinal) => !pods.some((pod) => pod.ordinal === ordinal));
+  const missingSince = missing.update(clusterUid, withoutPod, nowMs);
+  const isOverdue = missingSince.values().some((sinceMs) => nowMs - sinceMs >= POD_EXPECTED_MS);
+  return statefulSet && isOverdue ? creationFailure(client, "StatefulSet", statefulSet.metadata) : undefined;
 }
 
 /**
