@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, copyFileSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseNumber, suiteCommand } from "../../test/support/harness/suite-command.ts";
@@ -51,17 +51,22 @@ function run(): void {
   writeFileSync(dump, `#!/bin/sh\nsleep 1\nexec ${join(repositoryRoot, "dist/bin/kvorum")} dump-log "$1"\n`);
   chmodSync(dump, 0o755);
   const workFolder = join(cacheFolder(), "etcd-robustness");
+  let runs = 0;
   const suite = (rounds: string, tests: string): readonly Scenario[] => {
     spawnSync(join(repositoryRoot, "tools/etcd-suites/run-robustness.sh"), [folder, rounds, tests], {
       stdio: "inherit",
       env: { ...process.env, WORK: workFolder, ROBUSTNESS_DUMP_CMD: dump },
     });
-    return parseScenarios(readFileSync(join(workFolder, "last.log"), "utf8"));
+    // The next run overwrites the log, which alone tells a violation from a check that timed out.
+    const logFile = join(folder, `run-${String(++runs)}.log`);
+    copyFileSync(join(workFolder, "last.log"), logFile);
+    return parseScenarios(logFile);
   };
   const all = suite(String(options.rounds), options.run).map((scenario) =>
     retryWhileTooSlow(scenario, (name) => suite("1", name)[0]),
   );
-  for (const { name, verdict } of all) verdicts.check(verdict === "passed", `${name}: ${verdict}`);
+  for (const { name, verdict, logFile } of all)
+    verdicts.check(verdict === "passed", `${name}: ${verdict}${verdict === "passed" ? "" : `, see ${logFile}`}`);
   const expectedCount = options.run === ALL_SCENARIOS ? SCENARIO_COUNT * options.rounds : all.length;
   for (let index = all.length; index < expectedCount; index++)
     verdicts.check(false, `scenario ${String(index + 1)} of ${String(expectedCount)} gave a result`);
@@ -71,6 +76,7 @@ function run(): void {
 interface Scenario {
   readonly name: string;
   readonly verdict: "passed" | "failed" | "too slow";
+  readonly logFile: string;
 }
 
 /**
@@ -86,10 +92,11 @@ function retryWhileTooSlow(scenario: Scenario, rerun: (name: string) => Scenario
   return last;
 }
 
-function parseScenarios(log: string): readonly Scenario[] {
+function parseScenarios(logFile: string): readonly Scenario[] {
+  const log = readFileSync(logFile, "utf8");
   return Array.from(log.matchAll(/^ {4}--- (PASS|FAIL): (\S+)/gm), ([, verdict, name = ""]) => {
-    if (verdict === "PASS") return { name, verdict: "passed" };
-    return { name, verdict: wasTooSlow(log, name) ? "too slow" : "failed" };
+    if (verdict === "PASS") return { name, verdict: "passed", logFile };
+    return { name, verdict: wasTooSlow(log, name) ? "too slow" : "failed", logFile };
   });
 }
 
