@@ -1,4 +1,5 @@
 import type { claimKind, podKind, statefulSetKind } from "../../kube/kinds.ts";
+import { memberContainerStatus } from "../../kube/member-container-status.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { Claim, Pod, StatefulSet } from "../../plan/cluster/observation.ts";
 import { belongsToIncarnation } from "../../resources/pod/pod-template.ts";
@@ -9,7 +10,6 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import {
   FINALIZERS,
   LABELS,
-  MEMBER_CONTAINER,
   MEMBER_COMPONENT,
   ordinalOfClaim,
   ordinalOfPod,
@@ -117,15 +117,10 @@ export function observedPod(
   };
 }
 
-/** Checks whether the member's own container runs. A sidecar may run while the kubelet still pulls the member's image. */
-export function isContainerRunning({ status }: StoredPod): boolean {
-  return status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER)?.state?.running !== undefined;
-}
-
 function startState({ status }: StoredPod): Pick<Pod, "isUnscheduled" | "hasCrashed" | "isFirstCrash"> {
   const scheduled = status?.conditions?.find(({ type }) => type === "PodScheduled");
   const hasCrashed = status?.containerStatuses?.some(({ lastState }) => (lastState?.terminated?.exitCode ?? 0) !== 0);
-  const { state, restartCount } = status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER) ?? {};
+  const { state, restartCount } = memberContainerStatus(status) ?? {};
   const isFirstCrash = state?.terminated ? restartCount === 0 : state?.running !== undefined && restartCount === 1;
   return {
     ...(scheduled?.status === "False" && { isUnscheduled: true }),

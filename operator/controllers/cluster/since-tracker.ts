@@ -1,5 +1,5 @@
 /**
- * Tracks since when something has been true of each pod, such as that it does not respond.
+ * Tracks how long each pod has met a condition, such as being unresponsive.
  *
  * It uses the operator's own clock, because the clocks of the API server and the kubelets may differ from it. A
  * restarted operator counts from zero.
@@ -8,7 +8,7 @@ export class SinceTracker<Key> {
   /** Keyed by cluster UID. */
   readonly #clusters = new Map<string, ReadonlyMap<Key, number>>();
 
-  /** Records of which of a cluster's pods it is true now. Returns since when it has been true of each without a break. */
+  /** Takes the pods that meet the condition now, and forgets the others. Returns when each began to meet it. */
   update(clusterUid: string, keys: readonly Key[], nowMs: number): ReadonlyMap<Key, number> {
     const previous = this.#clusters.get(clusterUid);
     const current = new Map(keys.map((key) => [key, previous?.get(key) ?? nowMs]));

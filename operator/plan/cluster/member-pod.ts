@@ -20,9 +20,12 @@ export function seedOrdinal({ replacement }: Observation): number {
 }
 
 /** Returns the ordinals for which the StatefulSet should have a pod but has none. */
-export function ordinalsWithoutPod(observation: Observation): readonly number[] {
-  const ordinals = Array.from({ length: observation.statefulSet?.replicas ?? 0 }, (_, ordinal) => ordinal);
-  return ordinals.filter((ordinal) => !podAt(observation, ordinal));
+export function ordinalsWithoutPod(cluster: {
+  readonly statefulSet?: { readonly replicas?: number } | undefined;
+  readonly pods: readonly Pick<Pod, "ordinal">[];
+}): readonly number[] {
+  const ordinals = Array.from({ length: cluster.statefulSet?.replicas ?? 0 }, (_, ordinal) => ordinal);
+  return ordinals.filter((ordinal) => !cluster.pods.some((pod) => pod.ordinal === ordinal));
 }
 
 /** Finds the claim with this ordinal. */

@@ -1,4 +1,5 @@
 import { AUDIT_LINE_START, type AuditLine, type CallLine } from "../../../server/policy/audit-line.ts";
+import { memberContainerStatus } from "../../kube/member-container-status.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { MEMBER_CONTAINER } from "../../types/names.ts";
 import { MAX_LOG_BYTES, readPodLog } from "../members/pod-log.ts";
@@ -72,7 +73,7 @@ export async function readAuditLogs(session: Session, cluster: EtcdCluster, quer
 }
 
 function containersOf(pod: MemberPod): readonly Container[] {
-  const { state, lastState } = pod.status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER) ?? {};
+  const { state, lastState } = memberContainerStatus(pod.status) ?? {};
   const startedAt = (state?.running ?? state?.terminated)?.startedAt;
   const current = { pod, isPrevious: false, startedAt, finishedAt: state?.terminated?.finishedAt };
   if (!lastState?.terminated) return [current];

@@ -1,3 +1,4 @@
+import { memberContainerStatus } from "../../kube/member-container-status.ts";
 import { MEMBER_CONTAINER } from "../../types/names.ts";
 import { metricValue } from "../members/member-metrics.ts";
 import { relativeTime } from "../output.ts";
@@ -38,7 +39,7 @@ function killText(
   { metadata, spec, status }: MemberPod,
   nowMs: number,
 ): string | undefined {
-  const { state, lastState } = status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER) ?? {};
+  const { state, lastState } = memberContainerStatus(status) ?? {};
   // While the container is down, the line of the unhealthy member names its exit.
   if (!state?.running && cluster.status?.members?.some(({ name, healthy }) => name === metadata.name && !healthy))
     return undefined;

@@ -1,4 +1,5 @@
 import type { MemberClient } from "../../../etcd/endpoint-clients.ts";
+import { memberContainerStatus } from "../../../kube/member-container-status.ts";
 import type { NodeReader } from "../../../kube/node-reader.ts";
 import type { Cluster, ClusterObject, RecordedState, Observation, Pod } from "../../../plan/cluster/observation.ts";
 import type { Operation } from "../../../plan/cluster/operation.ts";
@@ -17,7 +18,6 @@ import { durationMs } from "../../../types/schema/duration.ts";
 import { adoptedRecord } from "../claim-records.ts";
 import { clusterClients, clusterPeers } from "../cluster-clients.ts";
 import {
-  isContainerRunning,
   memberOrdinals,
   observedPod,
   observedStatefulSet,
@@ -200,7 +200,8 @@ interface PodProbe extends ProbeResult {
   readonly pod: StoredPod;
 }
 
-function observedPods(
+/** Combines each pod with its probe, and with what the trackers remember of it. */
+export function observedPods(
   cluster: EtcdCluster,
   { statefulSet }: ClusterObjects,
   probes: readonly PodProbe[],
@@ -208,7 +209,7 @@ function observedPods(
   nowMs: number,
 ): readonly Pod[] {
   const silent = probes
-    .filter(({ pod, process }) => process.kind === "Unreachable" && isContainerRunning(pod))
+    .filter(({ pod, process }) => process.kind === "Unreachable" && memberContainerStatus(pod.status)?.state?.running)
     .map(({ pod }) => pod.metadata.uid);
   const unresponsiveSince = unresponsive.update(cluster.metadata.uid, silent, nowMs);
   const reports = new Map(

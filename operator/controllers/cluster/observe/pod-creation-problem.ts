@@ -1,3 +1,4 @@
+import { ordinalsWithoutPod } from "../../../plan/cluster/member-pod.ts";
 import type { ClusterObjects, StoredStatefulSet } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import type { SinceTracker } from "../since-tracker.ts";
@@ -22,8 +23,7 @@ export async function podCreationProblem(
   missing: SinceTracker<number>,
 ): Promise<string | undefined> {
   const nowMs = clock.unixMs();
-  const ordinals = Array.from({ length: statefulSet?.spec?.replicas ?? 0 }, (_, ordinal) => ordinal);
-  const withoutPod = ordinals.filter((ordinal) => !pods.some((pod) => pod.ordinal === ordinal));
+  const withoutPod = ordinalsWithoutPod({ statefulSet: statefulSet?.spec, pods });
   const missingSince = missing.update(clusterUid, withoutPod, nowMs);
   const isOverdue = missingSince.values().some((sinceMs) => nowMs - sinceMs >= POD_EXPECTED_MS);
   return statefulSet && isOverdue ? creationFailure(client, "StatefulSet", statefulSet.metadata) : undefined;

@@ -1,6 +1,6 @@
 import type { KubeClient } from "../../../kube/kube-client.ts";
+import { memberContainerStatus } from "../../../kube/member-container-status.ts";
 import type { Observation, Pod } from "../../../plan/cluster/observation.ts";
-import { MEMBER_CONTAINER } from "../../../types/names.ts";
 import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
 import { eventText, objectEvents } from "./object-events.ts";
 
@@ -33,7 +33,7 @@ export async function withMountFailures(
 
 /** Checks whether the pod has a node and no running container, and the kubelet names no other obstacle. */
 function awaitsContainer({ spec, status }: StoredPod): boolean {
-  const { state } = status?.containerStatuses?.find(({ name }) => name === MEMBER_CONTAINER) ?? {};
+  const { state } = memberContainerStatus(status) ?? {};
   const reason = state?.waiting?.reason ?? "ContainerCreating";
   return spec?.nodeName !== undefined && state?.running === undefined && reason === "ContainerCreating";
 }
