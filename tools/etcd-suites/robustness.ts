@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { chmodSync, copyFileSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseNumber, suiteCommand } from "../../test/support/harness/suite-command.ts";
@@ -53,13 +53,12 @@ function run(): void {
   const workFolder = join(cacheFolder(), "etcd-robustness");
   let runs = 0;
   const suite = (rounds: string, tests: string): readonly Scenario[] => {
+    // Each run keeps its log, which alone tells a violation from a check that timed out.
+    const logFile = join(folder, `run-${String(++runs)}.log`);
     spawnSync(join(repositoryRoot, "tools/etcd-suites/run-robustness.sh"), [folder, rounds, tests], {
       stdio: "inherit",
-      env: { ...process.env, WORK: workFolder, ROBUSTNESS_DUMP_CMD: dump },
+      env: { ...process.env, WORK: workFolder, LOG: logFile, ROBUSTNESS_DUMP_CMD: dump },
     });
-    // The next run overwrites the log, which alone tells a violation from a check that timed out.
-    const logFile = join(folder, `run-${String(++runs)}.log`);
-    copyFileSync(join(workFolder, "last.log"), logFile);
     return parseScenarios(logFile);
   };
   const all = suite(String(options.rounds), options.run).map((scenario) =>
