@@ -25,7 +25,8 @@ export function createBridge(): void {
   // The first node's Service rules must not see the frames between two workers.
   const setting = "/proc/sys/net/bridge/bridge-nf-call-iptables";
   runInMachine(firstNode, "sh", "-c", `[ ! -e ${setting} ] || echo 0 > ${setting}`);
-  // No packet for an address that has gone may leave the namespaces. The link has the host and the tests' load balancers.
+  // No packet for an address that has gone may leave the namespaces.
+  // The rule exempts the subnet of the link, which contains the host and the tests' load balancers.
   const leavesForOtherHost = ["-o", "eth0", "!", "-d", `${addresses.host}/${String(addresses.linkPrefixLength)}`];
   runInMachine(firstNode, "iptables", "-w", "-t", "mangle", "-A", "POSTROUTING", ...leavesForOtherHost, "-j", "DROP");
 }
