@@ -82,7 +82,7 @@ export class ResourceWatcher {
 
   async #watch(): Promise<void> {
     const seconds = WATCH_SECONDS_MIN + this.#random.below(WATCH_SECONDS_SPREAD);
-    const query = `?watch=true&allowWatchBookmarks=true&resourceVersion=${this.state.resourceVersion}&timeoutSeconds=${String(seconds)}`;
+    const query = `?watch=true&allowWatchBookmarks=true&resourceVersion=${this.state.resume()}&timeoutSeconds=${String(seconds)}`;
     this.#watches++;
     for await (const event of this.#api.watch(`${this.resource.path}${query}`, this.#stop.signal))
       this.#handleEvent(event);

@@ -14,6 +14,10 @@ export class WatchedState {
   readonly #objects = new Map<string, string>();
   readonly #violations: string[] = [];
   #last: { readonly resourceVersion: number; readonly type: KubeEvent["type"] } = { resourceVersion: 0, type: "ERROR" };
+  /** The objects that were deleted at the last version. */
+  readonly #deleted = new Set<string>();
+  /** The deletions that the current watch is expected to repeat. */
+  #repeats = new Set<string>();
   #events = 0;
 
   get view(): View {
@@ -29,9 +33,19 @@ export class WatchedState {
     return this.#events;
   }
 
-  /** The version from which the next watch resumes. */
+  /** The last version received. */
   get resourceVersion(): string {
     return String(this.#last.resourceVersion);
+  }
+
+  /**
+   * Returns the version from which the next watch resumes. An expiring lease deletes several objects at one version, and
+   * the API server may end a watch between them (kubernetes/kubernetes#110210). A watch that ended with a deletion
+   * therefore resumes before it.
+   */
+  resume(): string {
+    this.#repeats = new Set(this.#deleted);
+    return String(this.#last.resourceVersion - (this.#last.type === "DELETED" ? 1 : 0));
   }
 
   /**
@@ -47,13 +61,16 @@ export class WatchedState {
     for (const item of items) this.#objects.set(objectKey(item), item.metadata.resourceVersion);
   }
 
-  /** Applies one event of a watch that started at `resourceVersion`. */
+  /** Applies one event of a watch that started at `resume()`. */
   event({ type, object }: KubeEvent): void {
     if (type === "ERROR") return;
+    const key = objectKey(object);
+    if (object.metadata.resourceVersion !== this.resourceVersion) this.#deleted.clear();
+    else if (type === "DELETED" && this.#repeats.delete(key)) return;
     this.#checkOrder(type, Number(object.metadata.resourceVersion));
     if (type === "BOOKMARK") return;
+    if (type === "DELETED") this.#deleted.add(key);
     this.#events++;
-    const key = objectKey(object);
     const isKnown = this.#objects.has(key);
     if (isKnown === (type === "ADDED"))
       this.#recordViolation(

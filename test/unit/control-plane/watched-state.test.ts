@@ -75,6 +75,19 @@ describe("a watcher's state", () => {
     expect(stateAfter(...events).violations).toEqual([]);
   });
 
+  test("receives the rest of a lease's deletions after a watch has ended between them", () => {
+    const state = stateAfter(["ADDED", "b", 6], ["DELETED", "a", 7]);
+    expect(state.resume()).toBe("6");
+    for (const name of ["a", "b"]) state.event({ type: "DELETED", object: object(name, 7) });
+    expect([state.view.size, state.violations]).toEqual([0, []]);
+    state.event({ type: "DELETED", object: object("a", 7) });
+    expect(state.violations).toEqual(["DELETED of n/a at 7, which was not there"]);
+  });
+
+  test("resumes at the version of a change that is no deletion", () => {
+    expect(stateAfter(["DELETED", "a", 6], ["ADDED", "a", 7]).resume()).toBe("7");
+  });
+
   test("records a violation for a list that is older than the last event", () => {
     const state = stateAfter(["MODIFIED", "a", 9]);
     state.list(list(8, object("a", 8)));
