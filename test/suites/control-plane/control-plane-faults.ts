@@ -49,6 +49,8 @@ No run may lose an object. It needs root.`,
   .opts();
 
 const MEMBERS = 3;
+/** etcd keeps its peer connections through a cut, and TCP waits up to 120 s between two retransmissions. */
+const ETCD_RECOVERY_MS = 180_000;
 const faults = FAULT_KINDS.filter((kind) => (values.fault ?? kind) === kind).map((kind) => ({
   kind,
   lastingMs: (kind === "vanish" ? values.vanishSeconds : values.seconds) * 1000,
@@ -106,7 +108,8 @@ async function testFaults(machines: FaultMachines, run: Run, setup: Setup): Prom
   await scaling.round(options.replicas);
   run.nodes.keepReady();
   churn.start();
-  for await (const { kind, fault, deposed, ...writes } of impairMembers(machines, run, faults)) {
+  const recoveryMs = setup === "etcd" ? ETCD_RECOVERY_MS : undefined;
+  for await (const { kind, fault, deposed, ...writes } of impairMembers(machines, run, faults, recoveryMs)) {
     const outcome = deposed.length === 0 ? "both controllers kept" : `${deposed.join(" and ")} lost`;
     const description = `${fault}: ${outcome} the leadership; ${writes.acknowledgedWrites} writes succeeded and ${writes.failedWrites} failed`;
     if (setup === "gateway" || (setup === "kvorum" && kind !== "vanish"))

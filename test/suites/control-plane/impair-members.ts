@@ -34,6 +34,7 @@ export async function* impairMembers(
   machines: FaultMachines,
   run: Run,
   faults: readonly PlannedFault[],
+  recoveryMs?: number,
 ): AsyncGenerator<Impairment> {
   const { cluster, plane, churn, times } = run;
   const { members } = cluster;
@@ -50,7 +51,7 @@ export async function* impairMembers(
       await sleep(lastingMs);
       const acknowledgedWrites = times.count - acknowledgedBefore;
       await machines.repair();
-      await agreedLeader(members);
+      await agreedLeader(members, recoveryMs);
       const hasKept = await Promise.all(controllers.map((controller) => controller.hasKeptLeadership()));
       yield {
         kind,

@@ -7,14 +7,16 @@ import type { ClusterMember } from "./cluster.ts";
 const PROBE_TIMEOUT_MS = 500;
 
 /** Waits until the members agree on a leader among them, and each serves a linearizable read. Returns the leader. */
-export function agreedLeader(members: readonly ClusterMember[]): Promise<ClusterMember> {
-  return waitUntil(`${members.map(({ name }) => name).join(", ")} agree on a leader and serve reads`, async () => {
+export function agreedLeader(members: readonly ClusterMember[], timeoutMs?: number): Promise<ClusterMember> {
+  const findLeader = async (): Promise<ClusterMember | undefined> => {
     const statuses = await Promise.all(members.map(({ client }) => client.status(PROBE_TIMEOUT_MS)));
     const leader = members[statuses.findIndex((status) => status.leader === status.header?.memberId)];
     if (leader === undefined || new Set(statuses.map((status) => status.leader)).size > 1) return undefined;
     await Promise.all(members.map(({ client }) => client.range({ key: bytes("health") }, PROBE_TIMEOUT_MS)));
     return leader;
-  });
+  };
+  const names = members.map(({ name }) => name).join(", ");
+  return waitUntil(`${names} agree on a leader and serve reads`, findLeader, { timeoutMs });
 }
 
 /** Asks the leader to transfer leadership to another member, and resolves when it has. */
