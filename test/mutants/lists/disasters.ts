@@ -70,7 +70,7 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     file: `${PARTNER}/follow-partner.ts`,
     find: "  if (silent) {",
     replace: "  if (false) {",
-    tests: EXPLORATION,
+    tests: "test/unit/operator/plan/cluster/partner/follow-partner.test.ts",
   },
   {
     name: "disaster-advise-adoption",
