@@ -1,4 +1,5 @@
 import type { podKind } from "../kube/kinds.ts";
+import type { ContainerStatus } from "../kube/member-container-status.ts";
 import { withoutAuditLines } from "../types/without-audit-lines.ts";
 
 /** The waiting reasons of a container that is starting normally. */
@@ -10,7 +11,6 @@ const MAX_MESSAGE_LENGTH = 300;
 const SCHEDULER_AFTERWORD = /\.? (no new claims to deallocate|preemption: ).*$/s;
 
 type Pod = Pick<NonNullable<(typeof podKind)["objects"]>, "spec" | "status">;
-type ContainerStatus = NonNullable<NonNullable<Pod["status"]>["containerStatuses"]>[number];
 
 /**
  * Returns why a pod's container is not running, according to the kubelet or the scheduler. Returns undefined if they
