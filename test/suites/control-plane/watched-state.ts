@@ -16,7 +16,7 @@ export class WatchedState {
   #last: { readonly resourceVersion: number; readonly type: KubeEvent["type"] } = { resourceVersion: 0, type: "ERROR" };
   /** The objects that were deleted at the last version. */
   readonly #deleted = new Set<string>();
-  /** The deletions that the current watch is expected to repeat. */
+  /** Those of them whose deletions the current watch is expected to repeat. */
   #repeats = new Set<string>();
   #events = 0;
 
@@ -56,7 +56,7 @@ export class WatchedState {
     const resourceVersion = Number(metadata.resourceVersion);
     if (resourceVersion < this.#last.resourceVersion)
       this.#recordViolation(`after ${this.resourceVersion} came a list of ${metadata.resourceVersion}`);
-    this.#last = { resourceVersion, type: "BOOKMARK" };
+    this.#advance(resourceVersion, "BOOKMARK");
     this.#objects.clear();
     for (const item of items) this.#objects.set(objectKey(item), item.metadata.resourceVersion);
   }
@@ -65,8 +65,8 @@ export class WatchedState {
   event({ type, object }: KubeEvent): void {
     if (type === "ERROR") return;
     const key = objectKey(object);
-    if (object.metadata.resourceVersion !== this.resourceVersion) this.#deleted.clear();
-    else if (type === "DELETED" && this.#repeats.delete(key)) return;
+    if (type === "DELETED" && object.metadata.resourceVersion === this.resourceVersion && this.#repeats.delete(key))
+      return;
     this.#checkOrder(type, Number(object.metadata.resourceVersion));
     if (type === "BOOKMARK") return;
     if (type === "DELETED") this.#deleted.add(key);
@@ -91,6 +91,14 @@ export class WatchedState {
       this.#recordViolation(
         `after ${String(last.resourceVersion)} (${last.type}) came ${type} of ${String(resourceVersion)}`,
       );
+    this.#advance(resourceVersion, type);
+  }
+
+  #advance(resourceVersion: number, type: KubeEvent["type"]): void {
+    if (resourceVersion !== this.#last.resourceVersion) {
+      this.#deleted.clear();
+      this.#repeats.clear();
+    }
     this.#last = { resourceVersion, type };
   }
 

@@ -84,6 +84,15 @@ describe("a watcher's state", () => {
     expect(state.violations).toEqual(["DELETED of n/a at 7, which was not there"]);
   });
 
+  test("excuses a repeated deletion only at the version at which the watch resumed", () => {
+    const state = stateAfter(["DELETED", "a", 6], ["BOOKMARK", "", 6]);
+    state.resume();
+    state.event({ type: "ADDED", object: object("a", 7) });
+    state.event({ type: "DELETED", object: object("a", 8) });
+    state.event({ type: "DELETED", object: object("a", 8) });
+    expect(state.violations).toEqual(["DELETED of n/a at 8, which was not there"]);
+  });
+
   test("resumes at the version of a change that is no deletion", () => {
     expect(stateAfter(["DELETED", "a", 6], ["ADDED", "a", 7]).resume()).toBe("7");
   });
