@@ -23,7 +23,7 @@ export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
       "The newest ten of 100,000 keys": { subject: "newest ten, large" },
       "A count of those keys": { subject: "count of all keys, large" },
       "A get of 1 MB": { subject: "get of a large value, large" },
-      "Lists that saturate the member": { subject: "saturating lists, large" },
+      "A snapshot": { subject: "snapshot, large" },
       "`etcdutl snapshot restore`": { subject: "etcdutl snapshot restore, large" },
       HashKV: { subject: "HashKV, large" },
     },

@@ -2,4 +2,4 @@
  * The commit beside which `npm run verify` runs the steady and production benchmarks. test/bench/README.md says when to
  * move it.
  */
-export const BASELINE_COMMIT = "6c7fe30f";
+export const BASELINE_COMMIT = "f8deed4b";
