@@ -75,6 +75,13 @@ export function* blockEntries(block: Uint8Array): Generator<readonly [key: Uint8
   }
 }
 
+/** Returns the offsets at which LevelDB begins to decode a block: the first for a scan, and any of them for a seek. */
+export function restartPoints(block: Uint8Array): readonly number[] {
+  const count = readFixed32(block, block.length - 4);
+  const start = block.length - 4 * (count + 1);
+  return start < 0 ? [] : Array.from({ length: count }, (_, index) => readFixed32(block, start + 4 * index));
+}
+
 class TableReader {
   readonly #file: DiskFile;
   readonly #table: TableFile;

@@ -6,7 +6,7 @@ import { DamageError, type Damage } from "../../ports/damage-error.ts";
 import { KEY_SUFFIX_BYTES } from "./leveldb-cursor.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 import { fileNumbers, numberedPath, readManifest, type Manifest, type TableFile } from "./leveldb-manifest.ts";
-import { blockEntries, readTable, type DamagedBlock } from "./leveldb-table.ts";
+import { blockEntries, readTable, restartPoints, type DamagedBlock } from "./leveldb-table.ts";
 import { isDamageError } from "./leveldown-database.ts";
 
 const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
@@ -88,13 +88,22 @@ export async function findDamagedBlocks(table: TableFile, within?: KeyBounds): P
   return found;
 }
 
-/** Checks whether damage has changed the order of a block's keys. LevelDB then aborts the process, or refuses writes. */
-export function isDisordered(damaged: DamagedBlock): boolean {
-  return !isOrdered(damaged);
+/**
+ * Checks whether damage has changed the order of a block's keys, or the places at which LevelDB looks for them. LevelDB
+ * then aborts the process, or refuses writes.
+ */
+export function isDisordered({ block, first, last }: DamagedBlock): boolean {
+  return !block || !restartsAtEntries(block) || !isOrdered(block, { first, last });
 }
 
-function isOrdered({ block, first, last }: DamagedBlock): boolean {
-  if (!block) return false;
+function restartsAtEntries(block: Uint8Array): boolean {
+  const ends = blockEntries(block).map(([, value]) => value.byteOffset + value.length - block.byteOffset);
+  const boundaries = new Set(ends);
+  const [first, ...others] = restartPoints(block);
+  return first === 0 && others.every((offset) => boundaries.has(offset));
+}
+
+function isOrdered(block: Uint8Array, { first, last }: KeyBounds): boolean {
   let previous: Uint8Array | undefined;
   for (const [internalKey] of blockEntries(block)) {
     const key = internalKey.subarray(0, -KEY_SUFFIX_BYTES);

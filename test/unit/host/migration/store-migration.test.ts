@@ -8,6 +8,8 @@ import { CheckedRows } from "../../../../server/checksums/checked-rows.ts";
 import { DIGEST_ROWS } from "../../../../server/checksums/row-groups.ts";
 import { stripChecksums } from "../../../../server/checksums/strip-checksums.ts";
 import { copyReadableRows } from "../../../../server/host/leveldb/copy-readable-rows.ts";
+import { readManifest } from "../../../../server/host/leveldb/leveldb-manifest.ts";
+import { readTable } from "../../../../server/host/leveldb/leveldb-table.ts";
 import { openLeveldownStore } from "../../../../server/host/leveldb/leveldown-store.ts";
 import { openDiskStore } from "../../../../server/host/store/open-store.ts";
 import { DamageError } from "../../../../server/ports/damage-error.ts";
@@ -219,6 +221,23 @@ describe("a store of an older format", () => {
   });
 });
 
+/** Changes a bit of a restart point in a block that a start does not read. */
+const moveRestartPoint = (index) => async (file, folder) => {
+  const [table] = (await readManifest(folder)).tables;
+  const blocks = (await Array.fromAsync(readTable(table))).flatMap((chunk) => chunk.blocks);
+  const block = Buffer.from(blocks[blocks.length >> 1]);
+  // A block ends with its restart points and their count.
+  const offset = block.length - 4 * (block.readUInt32LE(block.length - 4) + 1 - index);
+  overwrite(file, readFileSync(file).indexOf(block) + offset, Uint8Array.of(block[offset] ^ 1));
+};
+
+function changeKey(file) {
+  const bytes = readFileSync(file);
+  // Every fourth row of a block has its whole key.
+  const offset = Math.max(...[3000, 3001, 3002, 3003].map((main) => bytes.indexOf(recordKey(main))));
+  overwrite(file, offset + 1, Uint8Array.of(0x40));
+}
+
 describe("a store with checksums", () => {
   test("fails the read of a changed byte, also after LevelDB has copied it, and a salvage corrects the bit", async () => {
     const folder = await storeWithRows(openDiskStore);
@@ -269,13 +288,14 @@ describe("a store with checksums", () => {
     await expect(openAsMember(folder)).rejects.toThrow("the digests of the store's rows are corrupt");
   });
 
-  test("is refused with keys out of order only after a crash, which LevelDB may have caused", async () => {
+  test.each([
+    ["keys out of order", changeKey],
+    ["a wrong start of a block", moveRestartPoint(0)],
+    ["a wrong target of a seek", moveRestartPoint(1)],
+  ])("is refused with %s only after a crash, which LevelDB may have caused", async (_name, damage) => {
     const folder = await storeWithRows(openDiskStore);
     const [file] = filesEndingWith(folder, ".ldb");
-    const bytes = readFileSync(file);
-    // Every fourth row of a block has its whole key.
-    const offset = Math.max(...[3000, 3001, 3002, 3003].map((main) => bytes.indexOf(recordKey(main))));
-    overwrite(file, offset + 1, Uint8Array.of(0x40));
+    await damage(file, folder);
     await (await openAsMember(folder)).store.close();
     const open = vi.spyOn(leveldown.prototype, "_open").mockImplementationOnce((_, done) => done(new Error("aborted")));
     await expect(openAsMember(folder)).rejects.toThrow("aborted");
