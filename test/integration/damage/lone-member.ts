@@ -76,6 +76,11 @@ export class LoneMember {
     return Object.fromEntries(kvs.map(({ key, value }) => [atob(key), atob(value)]));
   }
 
+  /** Starts the member again if LevelDB has aborted the process, because only the next start names the damage. */
+  async restartIfAborted(): Promise<void> {
+    if (!this.server.isRunning && !this.server.lastLog(1).startsWith("{")) await this.start().catch(() => undefined);
+  }
+
   /** The error with which the last process exited. */
   get error(): string {
     return (JSON.parse(this.server.lastLog(1)) as { readonly error: string }).error;

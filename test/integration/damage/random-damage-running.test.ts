@@ -52,7 +52,9 @@ test.for(Array.from({ length: RUNS }, (_, run) => run))(
     await annotate(`${context}: ${failed.length} failed`);
     const wrong = Object.keys(answers).filter((name) => ![FAILED, expected[name]].includes(answers[name]));
     expect(wrong, context).toEqual([]);
-    if (!member.server.isRunning) expect(member.error, context).toContain("--salvage");
+    if (member.server.isRunning) return;
+    await member.restartIfAborted();
+    expect(member.error, context).toContain("--salvage");
   },
 );
 

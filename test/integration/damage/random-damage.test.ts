@@ -76,8 +76,7 @@ test.for(Array.from({ length: RUNS }, (_, run) => run))(
 /** Returns the error of a member that has refused to start, or the advice of a running one, which it then stops. */
 async function damageReport(member: LoneMember): Promise<string> {
   const { server } = member;
-  // If LevelDB has aborted the process, the next start names the damage.
-  if (!server.isRunning && !server.lastLog(1).startsWith("{")) await member.start().catch(() => undefined);
+  await member.restartIfAborted();
   if (!server.isRunning) return member.error;
   await server.logged("found damaged data");
   await server.stop();
