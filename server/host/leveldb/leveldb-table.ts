@@ -65,8 +65,7 @@ export async function* readTable(table: TableFile, options: TableReadOptions = {
 
 /** Yields the keys and values of a block in order. In a block of rows, each key ends with LevelDB's suffix. */
 export function* blockEntries(block: Uint8Array): Generator<readonly [key: Uint8Array, value: Uint8Array]> {
-  const restartCount = readFixed32(block, block.length - 4);
-  const cursor = new LeveldbCursor(block.subarray(0, block.length - 4 * (restartCount + 1)));
+  const cursor = new LeveldbCursor(block.subarray(0, endOfEntries(block)));
   for (let key: Uint8Array = new Uint8Array(); !cursor.isDone;) {
     const [shared, unshared, valueLength] = [cursor.varint(), cursor.varint(), cursor.varint()];
     const rest = cursor.bytes(unshared);
@@ -77,9 +76,14 @@ export function* blockEntries(block: Uint8Array): Generator<readonly [key: Uint8
 
 /** Returns the offsets at which LevelDB begins to decode a block: the first for a scan, and any of them for a seek. */
 export function restartPoints(block: Uint8Array): readonly number[] {
-  const count = readFixed32(block, block.length - 4);
-  const start = block.length - 4 * (count + 1);
-  return start < 0 ? [] : Array.from({ length: count }, (_, index) => readFixed32(block, start + 4 * index));
+  const points: number[] = [];
+  for (let at = endOfEntries(block); at >= 0 && at < block.length - 4; at += 4) points.push(readFixed32(block, at));
+  return points;
+}
+
+/** A block ends with its restart points and their count, of 4 bytes each. A damaged count can make the result negative. */
+function endOfEntries(block: Uint8Array): number {
+  return block.length - 4 * (readFixed32(block, block.length - 4) + 1);
 }
 
 class TableReader {
