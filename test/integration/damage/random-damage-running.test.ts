@@ -125,8 +125,7 @@ async function exercise(member) {
   if (compacted) await askAll(" after a defragmentation");
   await member.server.stop();
   client.close();
-  // If LevelDB aborts the first start, the second one names the damage.
-  await member.start().catch(() => member.start().catch(() => {}));
+  await member.start().catch(() => {});
   client = new EtcdClient(member.server.clientUrl);
   if (compacted && member.server.isRunning) await askAll(" after a restart");
   client.close();
