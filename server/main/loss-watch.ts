@@ -2,13 +2,15 @@ import { dirname } from "node:path";
 import type { DataFolder } from "../data-dir/data-folder.ts";
 import { HeldFolder } from "../host/disk/held-folder.ts";
 import type { Node } from "../node/node.ts";
+import { ROUGHLY, type Clock } from "../ports/clock.ts";
 import type { Damage } from "../ports/damage-error.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
-import { after } from "../timers/after.ts";
 import { WalWatch } from "./verification/wal-watch.ts";
 
-const POLL_INTERVAL_MS = 250;
+const POLL_INTERVAL_MS = 200;
+/** A check wakes several threads, so a member that writes nothing checks only once in this many polls. */
+const POLLS_PER_IDLE_CHECK = 4;
 
 const LOSS_MESSAGE =
   "this member has lost its files, so it acknowledges nothing more. Unless other members are healthy, run " +
@@ -17,6 +19,7 @@ const LOSS_MESSAGE =
 export interface LossWatchOptions {
   readonly folder: DataFolder;
   readonly node: Node;
+  readonly clock: Clock;
   readonly logger: Logger;
   readonly onLoss: (damage: Damage) => void;
 }
@@ -30,13 +33,15 @@ export class LossWatch {
   readonly #folders: readonly HeldFolder[];
   readonly #wal: WalWatch;
   #isLost = false;
+  /** The number of the WAL's syncs when the last check began. */
+  #checkedSyncs = 0;
 
   constructor(options: LossWatchOptions) {
     this.#options = options;
     const { folder, node } = options;
     this.#folders = [folder.member, folder.wal, dirname(node.replica.storeFolder)].map((path) => new HeldFolder(path));
     this.#wal = new WalWatch(options.folder.wal);
-    void this.#poll();
+    void this.#poll(0);
   }
 
   /** Takes over an error that would end the process, if the loss explains it. Returns false otherwise. */
@@ -48,11 +53,16 @@ export class LossWatch {
     return this.#isLost;
   }
 
-  async #poll(): Promise<void> {
-    const loss = await this.#findLoss();
-    if (loss) this.#halt(loss);
-    if (this.#options.node.isStopping) for (const folder of this.#folders) folder.close();
-    else after(POLL_INTERVAL_MS, () => void this.#poll(), { keepsAlive: false });
+  async #poll(count: number): Promise<void> {
+    const { node, clock } = this.#options;
+    const syncs = node.stats.waits.wal.count;
+    if (syncs !== this.#checkedSyncs || count % POLLS_PER_IDLE_CHECK === 0) {
+      this.#checkedSyncs = syncs;
+      const loss = await this.#findLoss();
+      if (loss) this.#halt(loss);
+    }
+    if (node.isStopping) for (const folder of this.#folders) folder.close();
+    else clock.after(POLL_INTERVAL_MS, () => void this.#poll(count + 1), ROUGHLY);
   }
 
   async #findLoss(): Promise<Damage | undefined> {

@@ -140,7 +140,7 @@ export async function startMember({
   await verifier.start(node.replica);
   warnOfSwappedData(node, settings.localPeerUrls, logger);
   reservedSpace.reserve();
-  lossWatch = new LossWatch({ folder, node, logger, onLoss: (damage) => verifier.onLoss(damage) });
+  lossWatch = new LossWatch({ folder, node, clock, logger, onLoss: (damage) => verifier.onLoss(damage) });
   return node;
 }
 

@@ -66,7 +66,7 @@ export class HeldFiles {
   #scheduleRefresh(): void {
     if (this.#isStopped) return;
     const run = (): void => void this.refresh().then(() => this.#scheduleRefresh());
-    this.#timer = after(this.#options.refreshIntervalMs, run, { keepsAlive: false });
+    this.#timer = after(this.#options.refreshIntervalMs, run, { isRough: true });
   }
 
   async #listFilesToHold(): Promise<readonly string[]> {

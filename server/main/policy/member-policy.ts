@@ -96,7 +96,7 @@ export class MemberPolicy {
         if (!this.active.isCurrent(this.#file.policy, node.machine.mvcc)) await this.#adopt(node, warnings);
         schedule(count + 1);
       };
-      after(POLL_INTERVAL_MS, () => void poll().catch(onFatal), { keepsAlive: false });
+      after(POLL_INTERVAL_MS, () => void poll().catch(onFatal), { isRough: true });
     };
     schedule(1);
   }

@@ -6,7 +6,7 @@ import type { DataFolder } from "../../data-dir/data-folder.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import { verifyData, withKey } from "../../data-dir/verify-data.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import { ROUGHLY, type Clock, type Timer } from "../../ports/clock.ts";
 import { DamageError, damageOf, type Damage } from "../../ports/damage-error.ts";
 import type { DiskError } from "../../ports/disk-error.ts";
 import type { KnownDamage } from "../../ports/known-damage.ts";
@@ -258,7 +258,7 @@ export class DataVerifier implements KnownDamage {
     // A pass reports the errors that are not damage.
     await this.#findLostFiles(replica).catch(() => undefined);
     if (this.#replica !== replica) return;
-    this.#fileWatch = this.#options.clock.after(LOST_FILES_INTERVAL_MS, () => void this.#watchFiles(replica));
+    this.#fileWatch = this.#options.clock.after(LOST_FILES_INTERVAL_MS, () => void this.#watchFiles(replica), ROUGHLY);
   }
 
   async #findLostFiles(replica: Replica): Promise<void> {

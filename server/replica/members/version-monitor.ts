@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../ports/clock.ts";
+import { ROUGHLY, type Clock, type Timer } from "../../ports/clock.ts";
 import { COMPATIBILITIES, type Compatibility } from "../../base/compatibility.ts";
 import {
   formatStoredVersion,
@@ -44,9 +44,7 @@ export class VersionMonitor {
 
   constructor(options: VersionMonitorOptions) {
     this.#options = options;
-    this.#timer = options.clock.every(POLL_INTERVAL_MS, () => {
-      this.check();
-    });
+    this.#timer = options.clock.every(POLL_INTERVAL_MS, () => this.check(), ROUGHLY);
     options.leadership.onChange(() => {
       this.check();
     });
