@@ -54,6 +54,7 @@ export function steadyLayout(cases: readonly SteadyCase[]): TableLayout {
       watchMedianMs: "cost",
       listMedianMs: "cost",
       cpuPercent: "cost",
+      wakeUpsPerSecond: "cost",
       anonymousMib: "cost",
     },
     limits: { quietAnonymousMib: { bound: "at most", ratio: 90 } },
