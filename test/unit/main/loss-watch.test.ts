@@ -17,7 +17,7 @@ async function loseDirectory() {
     halt: () => (node.isStopping = true),
   };
   const after = vi.fn();
-  new LossWatch({ folder: { member, wal }, node, clock: { after }, logger: { error() {} }, onLoss() {} });
+  void new LossWatch({ folder: { member, wal }, node, clock: { after }, logger: { error() {} }, onLoss() {} });
   onTestFinished(() => rmSync(member, { recursive: true, force: true }));
   await vi.waitUntil(() => after.mock.calls.length === 1, 10_000);
   rmSync(member, { recursive: true });
