@@ -29,8 +29,8 @@ export const PINS = {
   /** The etcdctl of the image and of the kubectl plugin. Both Dockerfiles repeat it. */
   etcdctl: ofMinor(ETCD, "3.6.18"),
   /** The releases that the two modes of `--compatibility` are compared with. */
-  etcd36: ofMinor(ETCD, "3.6.16"),
-  etcd37: newest(ETCD, "3.7.4"),
+  etcd36: ofMinor(ETCD, "3.6.18"),
+  etcd37: newest(ETCD, "3.7.5"),
   /** The last series that serves etcd's v2 API. */
   etcd35: ofMinor(ETCD, "3.5.35"),
   earlyEtcd35: held("3.5.21", "from 3.5.26 on, etcd deletes the members that a restore has left in the database"),
