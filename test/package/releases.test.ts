@@ -5,15 +5,14 @@ import { Cluster as ClusterService } from "../../server/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";
-import { layoutOf, storeNames } from "../integration/promises/data-layout.ts";
+import { storeNames } from "../integration/promises/data-layout.ts";
 import { listInterfaces, PROMISED_INTERFACES_PATH } from "../integration/promises/interfaces.ts";
 import { archive } from "../integration/promises/kinds/backups.ts";
 import { expectSitesResume, startSwitchedSites } from "../integration/promises/kinds/sites.ts";
-import { startBuiltMember } from "../integration/promises/members.ts";
 import { LAST_RELEASE } from "../integration/promises/releases.ts";
 import { readContents, SAMPLE_FLAGS, writeSample } from "../integration/promises/sample-data.ts";
+import { SAMPLE_KINDS } from "../integration/promises/sample-kinds.ts";
 import { enterTempFolder } from "../integration/promises/sample.ts";
-import { tempFolder } from "../support/harness/temp-folder.ts";
 import { startAll, type Cluster, type ClusterMember } from "../support/members/cluster.ts";
 import { makeLeader } from "../support/members/leadership.ts";
 import { asEtcd36, serverBinary } from "../support/members/server-binary.ts";
@@ -49,19 +48,12 @@ test("the release rebuilds a backup from an archive that the current build wrote
   await archive.check(released, await archive.write(repositoryRoot));
 });
 
-test("the release refuses the current format with a clear message, and leaves the data intact", async () => {
-  const folder = tempFolder();
-  const member = await startBuiltMember(repositoryRoot, folder, ...SAMPLE_FLAGS);
-  await writeSample(member.client, "new");
-  const contents = await readContents(member.client);
-  await member.stop();
-  await expect(startBuiltMember(released, folder)).rejects.toThrow("has format 4, written by a newer release");
-  expect(await readContents((await startBuiltMember(repositoryRoot, folder, ...SAMPLE_FLAGS)).client)).toEqual(
-    contents,
-  );
+test.each(["stopped", "crashed"])("after a rollback, the release opens a data directory that has %s", async (kind) => {
+  enterTempFolder();
+  await SAMPLE_KINDS[kind].check(released, await SAMPLE_KINDS[kind].write(repositoryRoot));
 });
 
-test("the release shares a cluster with a migrated and a new member, and each of the three sends snapshots to the others", async () => {
+test("the release shares a cluster with an upgraded and a new member, and each of the three sends snapshots to the others", async () => {
   const cluster = await startCluster({ binary: etcdOf(released), size: 2, flags: SAMPLE_FLAGS });
   await writeSample(cluster.member(0).client, "old");
   await cluster.member(1).stop();
@@ -75,7 +67,6 @@ test("the release shares a cluster with a migrated and a new member, and each of
       expect(others).toEqual([first, first]);
     }
   }
-  expect(cluster.members.map((member) => layoutOf(member).format)).toEqual(["2\n", "4\n", "4\n"]);
 }, 300_000);
 
 test("a primary and a standby are upgraded one member at a time, and switch over in every mix of builds", async () => {
@@ -84,7 +75,6 @@ test("a primary and a standby are upgraded one member at a time, and switch over
   for (const member of sites.members) {
     const contents = await readContents(member.client);
     await member.stop();
-    expect(layoutOf(member).format).toBe("3\n");
     member.useProgram(etcdOf(repositoryRoot).command[0]);
     await startAll([member]);
     await expectSitesResume(sites, contents);

@@ -2,22 +2,21 @@ import { randomBytes } from "node:crypto";
 import { must } from "../../../server/base/assert.ts";
 import { loadImage } from "../../../tools/kubernetes/cluster.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
-import { LAST_RELEASE } from "../../integration/promises/releases.ts";
+import { BEFORE_FORMAT_4 } from "../../integration/promises/releases.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 const ROLLOUT_LIMIT_MS = 480_000;
-/** The last release before data format 4. */
-const OLD_IMAGE = `localhost/kvorum:${LAST_RELEASE.name}`;
+const OLD_IMAGE = `localhost/kvorum:${BEFORE_FORMAT_4.name}`;
 
 /** Upgrades from a release with an older data format, and rolls back to it although it cannot open the volumes. */
 export const scenario: Scenario = {
   title: "an upgrade keeps the data, and so does a helm rollback to a release that cannot open it",
   run: async (test) => {
-    await ensureReleaseBuilt(LAST_RELEASE);
-    const folder = releaseFolder(LAST_RELEASE);
+    await ensureReleaseBuilt(BEFORE_FORMAT_4);
+    const folder = releaseFolder(BEFORE_FORMAT_4);
     await loadImage({ folder, image: OLD_IMAGE });
     try {
       await test.operator.install(OLD_IMAGE, folder);

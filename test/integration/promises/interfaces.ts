@@ -7,17 +7,7 @@ import { servedInterfaces } from "./served-interfaces.ts";
 export const PROMISED_INTERFACES_PATH = join(import.meta.dirname, "interfaces.txt");
 
 /** Changes that were made on purpose. Each has an upgrade step in the changelog. */
-const DELIBERATE_CHANGES: readonly RegExp[] = [
-  /^crd v1alpha1\/Etcd(?:Cluster|Restore)\.[\w.]+\.valueFiles /,
-  /^(?:flag|default) .* --value-files\b/,
-  /^(?:flag|default) .* --connection-threads\b/,
-  /^feature-gate ConsensusThread$/,
-  /^(?:command|flag) kvorum-operator archive-append\b/,
-  /^crd v1alpha1\/EtcdCluster\.status\.archiveTail\b/,
-  /^chart values\.(?:podMonitor\.enabled|prometheusRule\.(?:enabled|maxBackupAgeHours)) defaults to /,
-  // Only a member gets an answer other than 404.
-  /^route (?:pod-)?peer \/kvorum\/records\/$/,
-];
+const DELIBERATE_CHANGES: readonly RegExp[] = [];
 
 /** Lists every interface that users can rely on in a built tree, as sorted lines. */
 export async function listInterfaces(root: string): Promise<readonly string[]> {

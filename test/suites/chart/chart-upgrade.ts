@@ -3,16 +3,16 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { LAST_RELEASE } from "../../integration/promises/releases.ts";
 import { BareApiServer, type KubectlResult } from "../../support/kubernetes/bare-api-server.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { CHART, helm, NAMESPACE } from "./helm.ts";
 
 /**
- * The suite installs this release's chart from git into a real API server, stores its examples, and upgrades with
+ * The suite installs the last release's chart from git into a real API server, stores its examples, and upgrades with
  * `--reuse-values`. It needs the repository's history.
  */
-const LAST_RELEASE = "b60c2525";
 
 const verdicts = new Verdicts();
 await verdicts.conclude(async () => {
@@ -20,7 +20,9 @@ await verdicts.conclude(async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-chart-"));
   try {
     const archive = join(folder, "chart.tar");
-    execFileSync("git", ["archive", `--output=${archive}`, `${LAST_RELEASE}:charts/kvorum`], { cwd: repositoryRoot });
+    execFileSync("git", ["archive", `--output=${archive}`, `${LAST_RELEASE.commit}:charts/kvorum`], {
+      cwd: repositoryRoot,
+    });
     execFileSync("tar", ["-xf", archive, "-C", folder]);
     rmSync(archive);
     await upgradeFrom(server, folder);

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { seededRandom } from "../../../server/base/prng.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
-import { LAST_RELEASE } from "../../integration/promises/releases.ts";
+import { BEFORE_FORMAT_4 } from "../../integration/promises/releases.ts";
 import { fillKeys } from "../../support/clients/fill-keys.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
 import { parseNumber, seedOption, suiteCommand } from "../../support/harness/suite-command.ts";
@@ -16,11 +16,11 @@ import { fillDisk, mount, removeFiller, unmountAll } from "../full-disk/small-di
 
 const values = suiteCommand(
   "migration",
-  `The last release fills a sole member. The current build then migrates its data directory under writes, while the suite kills
+  `An older release fills a sole member. The current build then migrates its data directory under writes, while the suite kills
 it at random moments, or fills its disk (a tmpfs, so this needs root). The member must end with its old hash and every
 acknowledged write, and must report no damage.`,
 )
-  .option("--keys <n>", "keys of 1 KiB that the last release writes", parseNumber, 30_000)
+  .option("--keys <n>", "keys of 1 KiB that the older release writes", parseNumber, 30_000)
   .addOption(seedOption("chooses the moments"))
   .parse()
   .opts();
@@ -31,7 +31,7 @@ const random = seededRandom(values.seed);
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {
-  await ensureReleaseBuilt(LAST_RELEASE);
+  await ensureReleaseBuilt(BEFORE_FORMAT_4);
   await checkMigration("kill -9", async (member) => {
     member.start();
     // Some kills come before the member serves, while it moves its store.
@@ -52,7 +52,7 @@ await verdicts.conclude(async () => {
 });
 
 async function checkMigration(label: string, interrupt: (member: ClusterMember, round: number) => Promise<void>) {
-  const binary = { name: "kvorum", command: [join(releaseFolder(LAST_RELEASE), "dist/bin/etcd")] };
+  const binary = { name: "kvorum", command: [join(releaseFolder(BEFORE_FORMAT_4), "dist/bin/etcd")] };
   const cluster = await Cluster.create({
     binary,
     size: 1,
