@@ -17,7 +17,9 @@ const writer = samplesOf === undefined ? LAST_RELEASE : must(earlierCommit(sampl
 
 beforeAll(() => ensureReleaseBuilt(writer), BUILD_TIMEOUT_MS);
 
-test.each(Object.keys(SAMPLE_KINDS))(`the current build opens what ${writer.name} writes: %s`, async (kind) => {
+const writtenKinds = Object.keys(SAMPLE_KINDS).filter((kind) => SAMPLE_KINDS[kind].write);
+
+test.each(writtenKinds)(`the current build opens what ${writer.name} writes: %s`, async (kind) => {
   enterTempFolder();
   const expected = await SAMPLE_KINDS[kind].write(releaseFolder(writer));
   if (samplesOf !== undefined) storeSample({ commit: writer.name, kind }, expected);

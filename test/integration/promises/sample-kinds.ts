@@ -1,4 +1,4 @@
-import { archive, backup, restored } from "./kinds/backups.ts";
+import { archive, backup, descent, restored } from "./kinds/backups.ts";
 import { converted, halfConvertedToEtcd, halfConvertedToKvorum } from "./kinds/conversions.ts";
 import { crashed, formerStandby, podVolume, savedIndex, separateWal, stopped } from "./kinds/data-dirs.ts";
 import { tableFinding, valueFinding } from "./kinds/findings.ts";
@@ -6,13 +6,14 @@ import { claims, customResources } from "./kinds/kubernetes-objects.ts";
 import { policy } from "./kinds/policy.ts";
 import { promotion } from "./kinds/promotion.ts";
 import { retainedWal } from "./kinds/retained-wal.ts";
+import { seeding } from "./kinds/seeding.ts";
 import { sites } from "./kinds/sites.ts";
 import type { SampleKind } from "./sample.ts";
 
 /** The kinds of data that later builds must open, by the names that their stored samples have. */
 export const SAMPLE_KINDS: Readonly<Record<string, SampleKind>> = {
-  stopped: stopped(),
-  "stopped-without-value-files": stopped("--value-files=off"),
+  stopped,
+  "stopped-without-value-files": { check: stopped.check },
   crashed,
   "separate-wal": separateWal,
   "former-standby": formerStandby,
@@ -20,6 +21,7 @@ export const SAMPLE_KINDS: Readonly<Record<string, SampleKind>> = {
   "pod-volume": podVolume,
   backup: backup(),
   "compressed-backup": backup("zstd"),
+  descent,
   restored,
   archive,
   policy,
@@ -34,5 +36,6 @@ export const SAMPLE_KINDS: Readonly<Record<string, SampleKind>> = {
   "committed-conversion-to-etcd": halfConvertedToEtcd("after"),
   promotion,
   claims,
+  seeding,
   "custom-resources": customResources,
 };

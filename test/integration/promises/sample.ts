@@ -12,10 +12,10 @@ import { tempFolder } from "../../support/harness/temp-folder.ts";
  * tree.
  */
 export interface SampleKind {
-  /** Lets the build write the files. Returns what it has served from them, as plain JSON. */
-  write(root: string): Promise<unknown>;
+  /** Lets the build write the files. Returns what it has served from them, as plain JSON. Absent if only old builds can. */
+  readonly write?: (root: string) => Promise<unknown>;
   /** Checks that the build serves the same from the files. */
-  check(root: string, expected: unknown): Promise<void>;
+  readonly check: (root: string, expected: unknown) => Promise<void>;
 }
 
 /** Names the file `samples/COMMIT-KIND.tar.br`. */

@@ -1,9 +1,11 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect } from "vitest";
 import { manifestKey } from "../../../../operator/types/backup/backup-layout.ts";
+import { parseManifest } from "../../../../operator/types/backup/manifest.ts";
+import { predecessors } from "../../../../operator/types/backup/predecessors.ts";
 import { hexId } from "../../../../server/base/ids.ts";
 import { atEnd } from "../../../support/harness/lifetime.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
@@ -41,6 +43,26 @@ export function backup(compression?: "zstd"): SampleKind {
     },
   };
 }
+
+/** The backups of two clusters of one name. Only the second one's manifest tells that it descends from the first. */
+export const descent: SampleKind = {
+  async write(root) {
+    const [parent, heir] = [await startBuiltMember(root), await startBuiltMember(root)];
+    for (const store of ["parent", "heir"]) mkdirSync(store);
+    await upload(root, parent, "parent");
+    const ancestors = [{ id: await clusterIdOf(parent), until: new Date().toISOString() }];
+    await upload(root, heir, "heir", `--ancestors=${JSON.stringify(ancestors)}`);
+    return ancestors;
+  },
+  async check(_root, ancestors) {
+    const [parent, heir] = ["parent", "heir"].map((uid) => {
+      const { manifest } = parseManifest(readFileSync(join(uid, manifestKey(KEY)), "utf8"));
+      return { uid, manifests: [manifest], latest: manifest };
+    });
+    expect(heir.latest.ancestors).toEqual(ancestors);
+    expect([...predecessors(heir, [parent, heir])]).toEqual([parent]);
+  },
+};
 
 /** A data directory that `etcdutl` has restored from a backup, and that no member has used yet. */
 export const restored: SampleKind = {

@@ -21,12 +21,10 @@ const DATA = { dataDir: "data" };
 const WAL_FLAG = `--wal-dir=${HERE}/second-disk/wal`;
 
 /** A data directory after a clean stop. The build's tools read it as it is, and its member migrates it. */
-export function stopped(...flags: readonly string[]): SampleKind {
-  return {
-    write: async (root) => stopAndDescribe(await startWithSample(root, HERE, ...flags)),
-    check: (root, expected) => expectMigrates(root, expected, false),
-  };
-}
+export const stopped: SampleKind = {
+  write: async (root) => stopAndDescribe(await startWithSample(root, HERE)),
+  check: (root, expected) => expectMigrates(root, expected, false),
+};
 
 export const crashed: SampleKind = {
   write: async (root) => readAndEnd(await startWithSample(root, HERE), "kill"),
