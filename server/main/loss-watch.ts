@@ -1,11 +1,15 @@
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import type { DataFolder } from "../data-dir/data-folder.ts";
-import { HeldFolder } from "../host/disk/held-folder.ts";
+import { HeldPath } from "../host/disk/held-path.ts";
+import { nodeDisk } from "../host/disk/node-disk.ts";
+import { manifestPath } from "../host/leveldb/leveldb-manifest.ts";
 import type { Node } from "../node/node.ts";
 import { ROUGHLY, type Clock } from "../ports/clock.ts";
 import type { Damage } from "../ports/damage-error.ts";
 import { DiskError } from "../ports/disk-error.ts";
 import type { Logger } from "../ports/logger.ts";
+import { parseSegmentNames } from "../wal/segment-name.ts";
+import { AppendedFileWatch } from "./verification/appended-file-watch.ts";
 import { WalWatch } from "./verification/wal-watch.ts";
 
 const POLL_INTERVAL_MS = 200;
@@ -25,13 +29,15 @@ export interface LossWatchOptions {
 }
 
 /**
- * Halts a running member whose data directory or WAL has been removed or replaced. Writes to its open files would still
- * succeed, and be lost at its exit. Those files may be the last copy of the data, so the process stays up for a snapshot.
+ * Halts a running member whose data directory, WAL or LevelDB manifest has been removed or replaced. Writes to its open
+ * files would still succeed, and be lost at its exit. Those files may be the last copy of the data, so the process stays
+ * up for a snapshot. The store itself replaces a lost value file or log.
  */
 export class LossWatch {
   readonly #options: LossWatchOptions;
-  readonly #folders: readonly HeldFolder[];
+  readonly #folders: readonly HeldPath[];
   readonly #wal: WalWatch;
+  readonly #files: readonly AppendedFileWatch[];
   #isLost = false;
   /** The number of the WAL's syncs when the last check began. */
   #checkedSyncs = 0;
@@ -39,8 +45,12 @@ export class LossWatch {
   constructor(options: LossWatchOptions) {
     this.#options = options;
     const { folder, node } = options;
-    this.#folders = [folder.member, folder.wal, dirname(node.replica.storeFolder)].map((path) => new HeldFolder(path));
+    this.#folders = [folder.member, folder.wal, dirname(node.replica.storeFolder)].map((path) => new HeldPath(path));
     this.#wal = new WalWatch(options.folder.wal);
+    this.#files = [
+      new AppendedFileWatch(() => newestSegment(folder.wal)),
+      new AppendedFileWatch(() => currentManifest(node)),
+    ];
     void this.#poll(0);
   }
 
@@ -56,17 +66,22 @@ export class LossWatch {
   async #poll(count: number): Promise<void> {
     const { node, clock } = this.#options;
     const syncs = node.stats.waits.wal.count;
-    if (syncs !== this.#checkedSyncs || count % POLLS_PER_IDLE_CHECK === 0) {
+    const hasWritten = syncs !== this.#checkedSyncs;
+    if (hasWritten || count % POLLS_PER_IDLE_CHECK === 0) {
       this.#checkedSyncs = syncs;
-      const loss = await this.#findLoss();
+      const loss = await this.#findLoss(hasWritten);
       if (loss) this.#halt(loss);
     }
-    if (node.isStopping) for (const folder of this.#folders) folder.close();
+    if (node.isStopping) for (const held of [...this.#folders, ...this.#files]) held.close();
     else clock.after(POLL_INTERVAL_MS, () => void this.#poll(count + 1), ROUGHLY);
   }
 
-  async #findLoss(): Promise<Damage | undefined> {
+  async #findLoss(hasWritten: boolean): Promise<Damage | undefined> {
     for (const folder of this.#folders) if (await folder.isLost()) return lossOf(folder);
+    for (const file of this.#files) {
+      const loss = await file.findLoss(hasWritten);
+      if (loss) return loss;
+    }
     // The verification reports a folder that cannot be listed.
     return this.#wal.findLostTail().catch(() => undefined);
   }
@@ -82,6 +97,20 @@ export class LossWatch {
   }
 }
 
-function lossOf({ path }: HeldFolder): Damage {
+async function newestSegment(folder: string): Promise<string | undefined> {
+  const newest = parseSegmentNames(await nodeDisk.list(folder)).at(-1);
+  return newest && join(folder, newest.file);
+}
+
+async function currentManifest({ replica }: Node): Promise<string | undefined> {
+  const { storeFolder } = replica;
+  return manifestPath(storeFolder).catch((error: unknown) => {
+    // The files of a store that a snapshot has replaced are deleted on purpose.
+    if (replica.storeFolder === storeFolder) throw error;
+    return undefined;
+  });
+}
+
+function lossOf({ path }: HeldPath): Damage {
   return { file: path, reason: "the directory was removed or replaced" };
 }

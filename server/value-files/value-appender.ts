@@ -19,8 +19,8 @@ interface ActiveFile {
 }
 
 /**
- * Appends records to the newest value file, and starts a new file when that one is full. A file is only a sequence of
- * records, because the pointers hold their lengths and checksums. Calls must not overlap.
+ * Appends records to the newest value file, and starts a new file when that one is full or lost. A file is only a
+ * sequence of records, because the pointers hold their lengths and checksums. Calls must not overlap.
  */
 export class ValueAppender {
   readonly #options: ValueFileOptions;
@@ -47,6 +47,8 @@ export class ValueAppender {
    * usable, and the records that it wrote are garbage.
    */
   async append(records: readonly Uint8Array[]): Promise<readonly ValuePointer[]> {
+    const { folder, isLost } = this.#options;
+    if (records.length > 0 && isLost && (await isLost(valueFilePath(folder, this.activeFile)))) await this.seal();
     const pointers: ValuePointer[] = [];
     while (pointers.length < records.length) {
       if (this.#active.sizeBytes >= this.#fullBytes) await this.seal();

@@ -46,6 +46,8 @@ export interface ValueFileOptions {
   readonly limits: ValueFileLimits;
   /** Checks whether some rows lack checksums. A value file would give a damaged one a valid checksum. */
   readonly hasUncheckedRows?: () => boolean;
+  /** Checks whether a value file has been deleted or replaced since the store opened it. */
+  readonly isLost?: ((path: string) => Promise<boolean>) | undefined;
   /**
    * Called when a value cannot be read or a background collection fails. Unless `isUnreadable` accepts the error,
    * the store cannot be used after that. A store without this callback collects garbage only on request.

@@ -26,6 +26,8 @@ export class RotatingLogFile implements LogOutput {
   #descriptor: number | undefined;
   #bytes = 0;
   #maxBytes = Infinity;
+  /** Undefined unless the open file is a regular one. */
+  #inode: number | undefined;
 
   /** Opens the file for appending. Throws the system's error if the file is not writable. */
   constructor(path: string, rotation?: LogFileRotation) {
@@ -35,6 +37,7 @@ export class RotatingLogFile implements LogOutput {
   }
 
   write(bytes: Uint8Array): number {
+    if (this.#isLost()) this.close();
     if (this.#bytes > 0 && this.#bytes + bytes.length > this.#maxBytes) this.#rotate();
     const descriptor = this.#descriptor ?? this.#open();
     const count = descriptor === undefined ? 0 : writeUnlessFull(descriptor, bytes);
@@ -60,8 +63,21 @@ export class RotatingLogFile implements LogOutput {
     }
     const stats = fstatSync(this.#descriptor);
     this.#bytes = stats.size;
+    this.#inode = stats.isFile() ? stats.ino : undefined;
     this.#maxBytes = this.#rotation && stats.isFile() ? this.#rotation.maxBytes : Infinity;
     return this.#descriptor;
+  }
+
+  /** Checks whether the file was deleted, renamed or replaced. It stays in use until its path is writable again. */
+  #isLost(): boolean {
+    if (this.#inode === undefined || this.#descriptor === undefined) return false;
+    try {
+      if (statSync(this.#path, { throwIfNoEntry: false })?.ino === this.#inode) return false;
+      closeSync(openSync(this.#path, APPEND_FLAGS, 0o600));
+      return true;
+    } catch {
+      return false;
+    }
   }
 
   #rotate(): void {

@@ -14,6 +14,7 @@ import { DatabaseHandle, LAST_KEY } from "./database-handle.ts";
 import { savePreviousValues } from "./save-previous-values.ts";
 import { openDatabase, callLeveldown } from "./leveldown-database.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
+import { LogWatch } from "./log-watch.ts";
 import { prepareFiles } from "./prepare-files.ts";
 import { RoutineReopener } from "./routine-reopener.ts";
 import { storeOptions } from "./store-options.ts";
@@ -85,12 +86,14 @@ class LeveldownStore implements RowStore {
   readonly #verifier: LeveldownVerifier;
   readonly #handle: DatabaseHandle;
   readonly #reopener: RoutineReopener | undefined;
+  readonly #logWatch: LogWatch | undefined;
   /** The write in progress. The promise never rejects. */
   #pendingWrite: Promise<void> | undefined;
   /** Resolves when all snapshots that are older than the last write have been released. */
   #snapshotsReleased: Promise<void> = Promise.resolve();
   #lastWrite: Promise<void> = Promise.resolve();
   #hasUnsyncedWrites = false;
+  #compactions = 0;
   #isClosed = false;
   /** The full disk that last caused the database to be reopened. */
   #lastFailure: unknown;
@@ -114,6 +117,7 @@ class LeveldownStore implements RowStore {
         return this.#handle.database.getProperty("leveldb.sstables");
       }),
     );
+    this.#logWatch = memberOptions && new LogWatch(folder);
     this.#reopener =
       memberOptions &&
       new RoutineReopener({
@@ -167,6 +171,7 @@ class LeveldownStore implements RowStore {
       try {
         if (this.#scans.size > 0) await this.#saveScanHistories(operations);
         await this.#writeNow(operations, options.sync);
+        if (options.sync && operations.length > 0) await this.#replaceLostLog();
         this.#reopener?.noteWrite(operations);
       } finally {
         this.#snapshotsReleased = this.#releaseSnapshots();
@@ -212,6 +217,14 @@ class LeveldownStore implements RowStore {
     if (!sync) this.#hasUnsyncedWrites = true;
   }
 
+  /** The write buffer has every batch of a lost log, and a flush begins a new log. */
+  async #replaceLostLog(): Promise<void> {
+    // The verification reports a folder that cannot be read. A compaction may have begun an empty log since the write.
+    if (!(await this.#logWatch?.isLogLost().catch(() => false)) || this.#compactions > 0) return;
+    await this.#releaseSnapshots();
+    await this.#flushWriteBuffer();
+  }
+
   async #flushWriteBuffer(): Promise<void> {
     await this.#handle.flush();
     this.#hasUnsyncedWrites = false;
@@ -248,7 +261,8 @@ class LeveldownStore implements RowStore {
 
   async compact(range: StoreRange): Promise<void> {
     const compact = (): Promise<void> => this.#compactNow(range);
-    await (this.#reopener?.postponeDuring(compact) ?? compact());
+    this.#compactions++;
+    await (this.#reopener?.postponeDuring(compact) ?? compact()).finally(() => this.#compactions--);
   }
 
   /** Verifies all files, and reports the first damage. */
@@ -345,6 +359,7 @@ class LeveldownStore implements RowStore {
     this.#isClosed = true;
     await this.#reopener?.stop();
     await this.#lastWrite.catch(() => {});
+    this.#logWatch?.close();
     await this.#handle.close();
   }
 }

@@ -3,6 +3,7 @@ import { Pins } from "../../base/pins.ts";
 import { storeClosedError } from "../../ports/disk-error.ts";
 import type { FileRange, RangeReader } from "../../ports/range-reader.ts";
 import { Semaphore } from "../../scheduling/semaphore.ts";
+import { isUnlinked } from "../disk/held-path.ts";
 import { callFs, readInto } from "../disk/node-disk.ts";
 import { collectYoungAfter } from "../v8/young-collection.ts";
 import { ReadThread, type DescriptorRange } from "./read-thread.ts";
@@ -58,6 +59,12 @@ export class NodeRangeReader implements RangeReader {
   async hold(path: string): Promise<void> {
     // A read repeats the attempt, and reports its failure.
     if (!this.#descriptors.has(path)) await this.#open(path).catch(() => undefined);
+  }
+
+  /** Checks whether a file that the reader holds has been deleted or replaced. */
+  async isLost(path: string): Promise<boolean> {
+    const descriptor = this.#descriptors.get(path);
+    return typeof descriptor === "number" && isUnlinked(path, descriptor);
   }
 
   async closeFile(path: string): Promise<void> {

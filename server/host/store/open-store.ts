@@ -6,6 +6,7 @@ import type { Disk } from "../../ports/disk.ts";
 import { DEFAULT_VALUE_FILE_LIMITS } from "../../value-files/value-file-options.ts";
 import { openValueFileStore } from "../../value-files/value-file-store.ts";
 import { freeBytes } from "../disk/free-space.ts";
+import { HeldPath } from "../disk/held-path.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { diskWithReserve, storeWithFreeSpaceCheck } from "../disk/reserved-space.ts";
 import type { MemberStoreOptions } from "../leveldb/leveldown-store.ts";
@@ -30,6 +31,7 @@ export async function withValueFiles(
   const cachedPointers = Math.min(DEFAULT_VALUE_FILE_LIMITS.cachedPointers, machineMemoryBytes() / MEMORY_PER_POINTER);
   const rangeReader = new NodeRangeReader({ usesThread: member !== undefined });
   const minValueBytes = isOldFormat && !member ? Infinity : DEFAULT_VALUE_FILE_LIMITS.minValueBytes;
+  const heldFolder = member && new HeldPath(folder);
   const store = await openValueFileStore(rows, {
     folder,
     disk: member ? diskWithReserve(holdingDisk(rangeReader), member.reservedSpace) : nodeDisk,
@@ -37,8 +39,11 @@ export async function withValueFiles(
     freeBytes: () => freeBytes(folder),
     limits: { ...DEFAULT_VALUE_FILE_LIMITS, cachedPointers, minValueBytes },
     hasUncheckedRows,
+    // Without its folder, the store has nowhere else to write, and a snapshot can still read the open file.
+    isLost: heldFolder && (async (path) => (await rangeReader.isLost(path)) && !(await heldFolder.isLost())),
     onFailure: member?.onUnreadable,
   }).catch(async (error: unknown) => {
+    heldFolder?.close();
     await beforeClose();
     throw error;
   });
@@ -47,6 +52,7 @@ export async function withValueFiles(
   const close = async (): Promise<void> => {
     await beforeClose();
     await store.close();
+    heldFolder?.close();
     await afterClose();
   };
   return { ...storeMethods(store), hasUncheckedRows, close };

@@ -1,4 +1,4 @@
-import { closeSync, openSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
@@ -23,6 +23,18 @@ test("appends lines to an existing file", () => {
   writeFileSync(path, "before\n");
   open(path).write("after\n");
   expect(readFileSync(path, "utf8")).toBe("before\nafter\n");
+});
+
+test.each([
+  ["deleted", (path: string) => rmSync(path)],
+  ["renamed", (path: string) => renameSync(path, `${path}.1`)],
+])("lines go to a new file after the file is %s", (_, lose) => {
+  const path = join(tempFolder(), "etcd.log");
+  const file = open(path);
+  file.write("before\n");
+  lose(path);
+  file.write("after\n");
+  expect(readFileSync(path, "utf8")).toBe("after\n");
 });
 
 test("without rotation, fails if the file's folder does not exist", () => {

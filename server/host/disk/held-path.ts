@@ -6,12 +6,13 @@ const statDescriptor = promisify(fstat);
 const BIGINT = { bigint: true } as const;
 
 /**
- * A folder that this process keeps open, to tell whether its path still leads to it. While it is open, no other folder
+ * A file or a folder that this process keeps open, to tell whether its path still leads to it. While it is open, no other one
  * can get its inode number. A check that fails for any other reason than a missing path proves nothing.
  */
-export class HeldFolder {
+export class HeldPath {
   readonly path: string;
   readonly #descriptor: number;
+  #isClosed = false;
   #stats: BigIntStats;
 
   constructor(path: string) {
@@ -41,11 +42,22 @@ export class HeldFolder {
   }
 
   close(): void {
-    closeSync(this.#descriptor);
+    if (!this.#isClosed) closeSync(this.#descriptor);
+    this.#isClosed = true;
   }
 
   #isSame({ dev, ino }: BigIntStats): boolean {
     return dev === this.#stats.dev && ino === this.#stats.ino;
+  }
+}
+
+/** Checks whether a path no longer leads to an open file. */
+export async function isUnlinked(path: string, descriptor: number): Promise<boolean> {
+  try {
+    const [found, open] = [await stat(path, BIGINT), await statDescriptor(descriptor, BIGINT)];
+    return found.dev !== open.dev || found.ino !== open.ino;
+  } catch (error) {
+    return isMissing(error);
   }
 }
 
