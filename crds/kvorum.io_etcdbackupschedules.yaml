@@ -234,6 +234,10 @@ spec:
                   type: integer
                   format: int64
                   description: The metadata.generation that this status is based on.
+                destination:
+                  type: string
+                  maxLength: 4096
+                  description: Where the backups go, and whether they are encrypted.
                 lastScheduleTime:
                   type: string
                   format: date-time

@@ -135,7 +135,7 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: The Secret with the keys username and password, if the proxy requires authentication.
+                          description: The Secret with the keys username and password, if the proxy requires authentication. Its annotation kvorum.io/send-to must list the proxy's URL.
                     credentialsSecretRef:
                       type: object
                       required:
@@ -159,7 +159,7 @@ spec:
                       description: The ServiceAccount that Jobs run as. It needs a role with access to the bucket, through an annotation such as eks.amazonaws.com/role-arn or an EKS Pod Identity association.
                     stsEndpoint:
                       type: string
-                      description: The URL of an STS server, such as MinIO's, that exchanges a ServiceAccount token with the audience sts.min.io for credentials. Omit it if the cloud provider injects credentials into pods.
+                      description: The URL of an STS server, such as MinIO's, that exchanges a ServiceAccount token with the audience sts.min.io for credentials. The ServiceAccount's annotation kvorum.io/send-to must list it. Omit it if the cloud provider injects credentials into pods.
                       maxLength: 253
                       x-kubernetes-validations:
                         - rule: isURL(self) && url(self).getScheme() == 'https' && url(self).getHostname() != '' && size(url(self).getQuery()) == 0
@@ -268,7 +268,7 @@ spec:
                               x-kubernetes-validations:
                                 - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                                   message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                          description: The Secret with the keys username and password, if the proxy requires authentication.
+                          description: The Secret with the keys username and password, if the proxy requires authentication. Its annotation kvorum.io/send-to must list the proxy's URL.
                     credentialsSecretRef:
                       type: object
                       required:
@@ -467,6 +467,57 @@ spec:
                   message: set exactly one of s3, azure and persistentVolumeClaim
                 - rule: has(self.s3) == has(oldSelf.s3) && has(self.azure) == has(oldSelf.azure)
                   message: "a store cannot switch between s3, azure and persistentVolumeClaim, because existing backups would become unreachable: create another EtcdBackupStore"
+            status:
+              type: object
+              description: What the operator has recorded about the store.
+              properties:
+                destination:
+                  type: string
+                  maxLength: 4096
+                  description: Where the backups go, and whether they are encrypted.
+                lastChange:
+                  type: object
+                  description: The last change of the destination.
+                  required:
+                    - time
+                    - from
+                  properties:
+                    time:
+                      type: string
+                      format: date-time
+                      description: When the operator saw the change.
+                    from:
+                      type: string
+                      maxLength: 4096
+                      description: The destination before it.
+                keptDisclosures:
+                  type: array
+                  description: The credentials that the store already sent before the operator began to require the annotation kvorum.io/send-to. Each stays allowed until the spec drops it, or its object gets that annotation.
+                  maxItems: 4
+                  x-kubernetes-list-type: atomic
+                  items:
+                    type: object
+                    required:
+                      - kind
+                      - name
+                      - origin
+                    properties:
+                      kind:
+                        type: string
+                        description: The kind of the credential's object.
+                        enum:
+                          - Secret
+                          - ServiceAccount
+                      name:
+                        type: string
+                        maxLength: 4096
+                        description: The name of that object.
+                      origin:
+                        type: string
+                        maxLength: 4096
+                        description: The scheme, host and port of the server that gets the password or the token.
+      subresources:
+        status: {}
       additionalPrinterColumns:
         - name: Bucket
           type: string

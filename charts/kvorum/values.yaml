@@ -52,7 +52,7 @@ serviceAccount:
 rbac:
   # Create the operator's roles and role bindings.
   create: true
-  # Add Kvorum's kinds to the built-in view, edit and admin ClusterRoles.
+  # Add Kvorum's kinds to the built-in view, edit and admin ClusterRoles. The role that writes them also reads Secrets.
   aggregate: true
   # Let the operator read Nodes and PersistentVolumes, through a ClusterRole. Without it, the status says less about
   # nodes. If this is null, it is on when the release has other ClusterRoles: with aggregate, or for all namespaces.

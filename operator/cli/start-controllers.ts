@@ -7,6 +7,8 @@ import { peerRequest } from "../etcd/peer-request.ts";
 import { generatePermitKey, PermitSigner } from "../etcd/permit-signer.ts";
 import { ExpiringCache } from "../kube/expiring-cache.ts";
 import { Applier } from "../kube/applier.ts";
+import { checksStoresSince } from "../kube/checks-stores-since.ts";
+import { LEASE_NAME } from "../types/names.ts";
 import { permitKey } from "../kube/permit-key.ts";
 import { podNamespace } from "./in-cluster-connection.ts";
 import type { OperatorComponents, RunningControllers } from "./operator-components.ts";
@@ -22,6 +24,10 @@ export async function startControllers(components: OperatorComponents): Promise<
   const { config, namespace, client, events, logger, metrics, clusterMetrics, clock, random, isLeader } = components;
   const ownMetadata = { labels: config.ownLabels, annotations: config.ownAnnotations };
   const signer = new PermitSigner(await permitKey(client, namespace, generatePermitKey, ownMetadata));
+  const lease = { namespace: config.leaderElectionNamespace || namespace, name: LEASE_NAME };
+  const checksStoresSinceMs = config.leaderElect
+    ? await checksStoresSince(client, lease, clock.unixMs())
+    : clock.unixMs();
   const ownNamespace = await podNamespace();
   if (ownNamespace === undefined)
     logger.warn(
@@ -57,6 +63,7 @@ export async function startControllers(components: OperatorComponents): Promise<
         clusterDomain: config.clusterDomain,
         permitPublicKey: signer.publicKey,
       },
+      checksStoresSinceMs,
       clusterMetrics,
       logger,
       clock,

@@ -25,6 +25,8 @@ export interface ControllerDependencies {
   readonly podVersions: ExpiringCache<string>;
   readonly signer: PermitSigner;
   readonly platform: Platform;
+  /** A store that was created before this time comes from a release that did not check where its credentials go. */
+  readonly checksStoresSinceMs: number;
   readonly clusterMetrics: ClusterMetrics;
   readonly logger: Logger;
   readonly clock: Clock;

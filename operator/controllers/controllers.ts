@@ -9,6 +9,7 @@ import { EtcdBackupController } from "./backup/etcd-backup-controller.ts";
 import { EtcdBackupScheduleController } from "./backup/etcd-backup-schedule-controller.ts";
 import { EtcdClusterController } from "./cluster/etcd-cluster-controller.ts";
 import { EtcdRestoreController } from "./restore/etcd-restore-controller.ts";
+import { reconcileStore } from "./store/record-store.ts";
 import { EtcdUserController } from "./user/etcd-user-controller.ts";
 import { feedUserQueue } from "./user/user-queue.ts";
 import { BY_CLUSTER } from "./informers.ts";
@@ -74,7 +75,9 @@ export class Controllers {
     const progress = new JobProgressController(dependencies);
     const jobs = createQueue("jobprogress", dependencies, settings, (key) => progress.reconcile(key));
     informers.jobs.onChange((key) => jobs.add(key));
-    this.#queues = [...Object.values(queues), users, jobs];
+    const stores = createQueue("etcdbackupstore", dependencies, settings, (key) => reconcileStore(dependencies, key));
+    informers.stores.onChange((key) => stores.add(key));
+    this.#queues = [...Object.values(queues), users, jobs, stores];
   }
 
   /** Starts the informers, waits until their caches have synced, and then starts reconciling. */

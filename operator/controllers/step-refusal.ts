@@ -2,6 +2,7 @@ import { isFault, KubeError } from "../kube/kube-error.ts";
 import type { Refusal } from "../plan/cluster/refusal.ts";
 import type { Step } from "../plan/cluster/step.ts";
 import { ForeignObjectError } from "./foreign-object-error.ts";
+import { NoConsentError } from "./store/require-consent.ts";
 import { UnfitSecretError } from "./tls/unfit-secret-error.ts";
 
 /** The length to which the API server's message is truncated, so that it fits into a condition. */
@@ -24,7 +25,8 @@ export type RefusalDetails = Pick<Refusal, "reason" | "message">;
  */
 export function stepRefusal(error: unknown, step: Step): RefusalDetails | undefined {
   if (error instanceof ForeignObjectError) return { reason: "ForeignObject", message: error.message };
-  if (error instanceof UnfitSecretError) return { reason: "ObjectRefused", message: error.message };
+  if (error instanceof UnfitSecretError || error instanceof NoConsentError)
+    return { reason: "ObjectRefused", message: error.message };
   // The status write has just succeeded, so a server error or a timeout does not mean that the API server is down.
   if (!isRefusal(error)) return undefined;
   const truncated =

@@ -27,7 +27,7 @@ const STANDARD_PROPERTIES = {
 
 /** Builds the CustomResourceDefinition that registers a kind with the API server. */
 export function customResourceDefinition(definition: KindDefinition): object {
-  const { kind, plural, singular, shortNames, schema, columns, scale, hasStatus } = definition;
+  const { kind, plural, singular, shortNames, schema, columns, scale } = definition;
   return {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
@@ -54,7 +54,7 @@ export function customResourceDefinition(definition: KindDefinition): object {
               properties: { ...STANDARD_PROPERTIES, ...schema.properties },
             }),
           },
-          ...((hasStatus || scale) && { subresources: { ...(hasStatus && { status: {} }), ...(scale && { scale }) } }),
+          subresources: { status: {}, ...(scale && { scale }) },
           additionalPrinterColumns: columns,
         },
       ],

@@ -121,6 +121,10 @@ export const EVENT_REASONS = {
     type: "Warning",
     meaning: "a scheduled backup was skipped, because another is running or its deadline has passed",
   },
+  BackupDestinationChanged: {
+    type: "Warning",
+    meaning: "backups go to another place or through another proxy, or their encryption has changed",
+  },
   ArchiveGap: { type: "Warning", meaning: "the archive lacks revisions, because of a compaction or a lost segment" },
   RehearsalPassed: { type: "Normal", meaning: "a rehearsal restored a backup, and a member served it" },
   RehearsalFailed: { type: "Warning", meaning: "a rehearsal did not pass" },

@@ -33,7 +33,6 @@ export interface KindDefinition {
     readonly statusReplicasPath: string;
     readonly labelSelectorPath: string;
   };
-  readonly hasStatus: boolean;
 }
 
 /** The Age column, which every kind has. */

@@ -82,6 +82,10 @@ export const POLICY_FILE_KEY = "policy.json";
 
 /** The annotation keys that the operator writes or reads. */
 export const ANNOTATIONS = {
+  /** Set by a user on a Secret or a ServiceAccount: the URLs that a store may send its password or token to. */
+  sendTo: "kvorum.io/send-to",
+  /** On the operator's Lease: since when the operator has required `sendTo`, as RFC 3339. */
+  checksStoresSince: "kvorum.io/checks-stores-since",
   /** On a Job: the progress that its running pod has reported, as JSON. */
   progress: "kvorum.io/progress",
   /**

@@ -43,7 +43,7 @@ test("every linked type belongs to an existing field", () => {
 });
 
 test.each(KINDS)("the page of $kind leaves its status, if it has one, to kubectl explain", (kind) => {
-  expect(kindPage(kind).includes(`\`kubectl explain ${kind.singular}.status\``)).toBe(kind.hasStatus);
+  expect(kindPage(kind)).toContain(`\`kubectl explain ${kind.singular}.status\``);
 });
 
 test.each([

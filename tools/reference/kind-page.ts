@@ -37,8 +37,8 @@ function specLinks(...names: readonly string[]): string {
   return names.map((name) => `[${code(name)}](#spec${name.toLowerCase()})`).join(", ");
 }
 
-function namesTable({ plural, shortNames, hasStatus, scale }: KindDefinition): string {
-  const subresources = [...(hasStatus ? ["status"] : []), ...(scale ? ["scale"] : [])];
+function namesTable({ plural, shortNames, scale }: KindDefinition): string {
+  const subresources = ["status", ...(scale ? ["scale"] : [])];
   return table(
     ["API version", "Resource", "Short names", "Subresources"],
     [[code(API_VERSION), code(plural), nameList(shortNames), nameList(subresources)]],

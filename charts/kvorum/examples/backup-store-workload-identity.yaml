@@ -6,6 +6,8 @@ metadata:
   annotations:
     # For IAM roles for service accounts on EKS. An EKS Pod Identity association needs no annotation.
     eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/etcd-backups
+    # With MinIO, allow the store to send this account's token to its stsEndpoint:
+    # kvorum.io/send-to: https://sts.minio-operator.svc.cluster.local:4223
 ---
 apiVersion: kvorum.io/v1alpha1
 kind: EtcdBackupStore

@@ -132,7 +132,7 @@ annotations:
   resources: [etcdusers]
   verbs: [patch]
 - apiGroups: [kvorum.io]
-  resources: [etcdclusters/status, etcdbackups/status, etcdbackupschedules/status, etcdrestores/status, etcdusers/status]
+  resources: [etcdclusters/status, etcdbackups/status, etcdbackupschedules/status, etcdbackupstores/status, etcdrestores/status, etcdusers/status]
   verbs: [patch]
 - apiGroups: [kvorum.io]
   resources: [etcdclusters/finalizers, etcdbackups/finalizers, etcdbackupschedules/finalizers, etcdrestores/finalizers, etcdusers/finalizers]

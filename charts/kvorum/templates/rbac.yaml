@@ -137,5 +137,10 @@ rules:
   - apiGroups: [kvorum.io]
     resources: [etcdclusters, etcdclusters/scale, etcdbackups, etcdbackupschedules, etcdbackupstores, etcdrestores, etcdusers]
     verbs: [create, update, patch, delete]
+  # Writing these kinds gives the clusters' data and the namespace's Secrets. The role says so, and Kubernetes therefore
+  # lets no user bind it who cannot read Secrets.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get]
 {{- end }}
 {{- end }}

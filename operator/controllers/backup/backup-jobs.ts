@@ -1,15 +1,15 @@
 import { deleteObject } from "../../kube/delete-object.ts";
 import { jobKind } from "../../kube/kinds.ts";
-import { keyText } from "../../kube/object-key.ts";
+import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { BackupTask } from "../../resources/jobs/backup-commands.ts";
 import { backupJob } from "../../resources/backup/backup-job.ts";
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { BackupJobPurpose } from "../../types/names.ts";
+import { BY_BACKUP } from "./backup-indexes.ts";
 import { isJobOf, findBackupJob, findBackupStore, uploadJobSpace } from "./backup-observation.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { jobPlatform } from "../limit-rules.ts";
 import { createJob } from "../create-job.ts";
-import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 import { snapshotJob } from "../../resources/jobs/snapshot-job.ts";
 
 /** Creates a Job that works on an EtcdBackup's snapshot. If it was created before a crash, the existing Job is used. */
@@ -31,7 +31,11 @@ export async function createBackupJob(
   );
   const desired =
     task.purpose === "delete" ? base : snapshotJob(base, store, uploadJobSpace(dependencies, backup, store));
-  if (!(await createJob(dependencies, desired, inheritedFrom(cluster?.spec, store), (job) => isJobOf(job, backup))))
+  // A restore to a point in time begins with a backup from the archive.
+  const restores =
+    task.purpose === "upload" && task.fromArchive ? informers.restores.byIndex(BY_BACKUP, keyOf(backup)) : [];
+  const subject = { store, cluster: cluster?.spec, isForNewCluster: restores.some(({ spec }) => !spec.inPlace) };
+  if (!(await createJob(dependencies, desired, subject, (job) => isJobOf(job, backup))))
     throw new Error(`a Job ${desired.metadata.name} already exists and does not belong to this backup: delete it`);
 }
 

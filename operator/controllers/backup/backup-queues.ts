@@ -52,6 +52,8 @@ export function feedBackupQueues(informers: Informers, { clusters, backups, sche
   informers.restores.onIndexChange(BY_STORE, enqueueSchedules);
   informers.restores.onIndexChange(BY_BACKUP, (key) => {
     const backup = informers.backups.get(key);
+    // A backup from the archive may have waited for its restore. See `requireConsent`.
+    if (backup?.spec.fromArchive) backups.add(key);
     if (backup) enqueueSchedules(keyText({ namespace: backup.metadata.namespace, name: backup.spec.storeRef.name }));
   });
   // The cluster controller executes in-place restores.

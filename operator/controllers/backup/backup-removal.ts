@@ -11,6 +11,10 @@ import { FINALIZERS } from "../../types/names.ts";
 import { createBackupJob, deleteBackupJob } from "./backup-jobs.ts";
 import { observeDeletion } from "./backup-observation.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { NoConsentError } from "../store/require-consent.ts";
+
+/** The polling interval while a store may not send its credentials, because an annotation causes no watch event. */
+const CONSENT_POLL_MS = 30_000;
 
 /** Reconciles an EtcdBackup that is being deleted: observes it, and executes the step that `deletionStep` chooses. */
 export async function removeBackup(
@@ -45,6 +49,8 @@ async function execute(
         const ownerCheck = backup.status?.sha256 === undefined && { backupUid: backup.metadata.uid };
         await createBackupJob(dependencies, backup, { purpose: "delete", key: step.key, ...ownerCheck });
       } catch (error) {
+        if (error instanceof NoConsentError)
+          return execute(dependencies, backup, { kind: "Wait", message: error.message, retryMs: CONSENT_POLL_MS });
         // A terminating namespace accepts no new Job, and its own deletion waits for this backup.
         if (!isFault(error, "Forbidden") || !error.message.includes("being terminated")) throw error;
         await removeFinalizer(dependencies, backup, "the namespace is being deleted, so no Job can be created");

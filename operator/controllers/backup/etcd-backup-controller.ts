@@ -29,6 +29,7 @@ import { removeBackup } from "./backup-removal.ts";
 import { setDeletionPolicy } from "./set-deletion-policy.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { isRefusal } from "../step-refusal.ts";
+import { NoConsentError } from "../store/require-consent.ts";
 import { writeStatus } from "../write-status.ts";
 
 /** The polling interval of a waiting backup, for the few changes that cause no watch event. */
@@ -165,8 +166,9 @@ export class EtcdBackupController {
       await createBackupJob(this.#dependencies, backup, task);
     } catch (error) {
       // A quota or an admission policy may reject the Job. Report that in the status, because the user has to act.
-      if (!isRefusal(error)) throw error;
-      const problem = { reason: "JobRefused", message: `cannot create the backup Job: ${error.message}` };
+      if (!isRefusal(error) && !(error instanceof NoConsentError)) throw error;
+      const refusal = { reason: "JobRefused", message: `cannot create the backup Job: ${error.message}` };
+      const problem = error instanceof NoConsentError ? error.problem : refusal;
       await this.#writeStatus(backup, pendingStatus(backup, problem, this.#dependencies.clock.unixMs()));
       return { requeueAfterMs: POLL_MS };
     }

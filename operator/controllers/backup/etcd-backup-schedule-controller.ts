@@ -20,6 +20,8 @@ import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule
 import type { EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import { EVENT_REASONS, type EventReason } from "../../types/event-reason.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
+import { describeDestination } from "../../plan/store/store-status.ts";
+import { reportDestination } from "../store/record-store.ts";
 import { writeStatus } from "../write-status.ts";
 import { reconcileArchiver } from "./reconcile-archiver.ts";
 import { reconcileRehearsal } from "./reconcile-rehearsal.ts";
@@ -67,7 +69,10 @@ export class EtcdBackupScheduleController {
       archiver,
     );
     const created = [scheduled, extra].filter((backup) => backup !== undefined);
-    const status = scheduleStatus(withStartedWork(observed, created, startedBackupName), decision, archiver, report);
+    const status = {
+      ...scheduleStatus(withStartedWork(observed, created, startedBackupName), decision, archiver, report),
+      ...this.#trackDestination(schedule),
+    };
     const written = await writeStatus(this.#dependencies, backupScheduleKind, schedule, status, informers.schedules);
     for (const { note } of decision.skips) this.#emit(written, "BackupSkipped", note);
     const { lastGap } = status.archive ?? {};
@@ -83,6 +88,16 @@ export class EtcdBackupScheduleController {
     await this.#enforceRetention(written, observed);
     const pollMs = isTrue(status.conditions, "Archiving") ? ARCHIVER_POLL_MS.archiving : ARCHIVER_POLL_MS.otherwise;
     return { requeueAfterMs: Math.min(scheduleRequeueDelayMs(observed), archiver ? pollMs : Infinity, requeueAfterMs) };
+  }
+
+  /** The store's own record misses a schedule that names another store, and a store that is created again. */
+  #trackDestination({ metadata, spec, status }: EtcdBackupSchedule): { readonly destination?: string } {
+    const { stores, clusters } = this.#dependencies.informers;
+    const store = stores.get(keyText({ ...metadata, name: spec.storeRef.name }));
+    const cluster = clusters.get(keyText({ ...metadata, name: spec.clusterRef.name }));
+    const destination = store ? describeDestination(store.spec) : status?.destination;
+    if (store) reportDestination(this.#dependencies, store, cluster ? [cluster] : [], status?.destination);
+    return destination === undefined ? {} : { destination };
   }
 
   async #createBackup(desired: RequestedBackup): Promise<EtcdBackup | undefined> {

@@ -16,12 +16,14 @@ export async function externalSource(
 ): Promise<BackupSource> {
   const { endpoints, tlsSecretRef, userSecretRef, passwordKey } = external;
   const requiredSecrets = [
-    { reference: userSecretRef, anyOf: [passwordKey], field: "passwordKey" },
+    { reference: userSecretRef, anyOf: [passwordKey], field: "passwordKey", sentKey: passwordKey },
     { reference: tlsSecretRef, anyOf: ["ca.crt", "tls.crt"], field: "tlsSecretRef" },
   ];
-  for (const { reference, anyOf, field } of (status?.phase ?? "Pending") === "Pending" ? requiredSecrets : []) {
+  for (const { reference, anyOf, field, sentKey } of (status?.phase ?? "Pending") === "Pending"
+    ? requiredSecrets
+    : []) {
     if (!reference) continue;
-    const secret = await externalSecret(dependencies, metadata.namespace, reference.name);
+    const secret = await externalSecret(dependencies, metadata.namespace, reference.name, sentKey);
     if (!("data" in secret)) return { kind: "Unavailable", ...secret };
     if (anyOf.some((key) => Object.hasOwn(secret.data, key))) continue;
     const problem = `the Secret ${reference.name} has the keys ${Object.keys(secret.data).join(", ")}, but not ${anyOf.join(" or ")}`;

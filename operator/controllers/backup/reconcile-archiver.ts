@@ -17,6 +17,7 @@ import { podFailureReason } from "../pod-failure-reason.ts";
 import { ownObject } from "../own-object.ts";
 import { isRefusal } from "../step-refusal.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { NoConsentError, requireConsent } from "../store/require-consent.ts";
 import { applyObject } from "../write-object.ts";
 
 const STATE_TIMEOUT_MS = 3000;
@@ -49,6 +50,7 @@ export async function reconcileArchiver(
       await removeArchiver(dependencies, schedule);
       return problem && { unavailableCause: problem };
     }
+    await requireConsent(dependencies, inputs.store);
     if (inputs.cluster.status?.clusterID === undefined)
       return withRestoringReason(await fetchArchiverState(dependencies, inputs), inputs);
     const desired = archiverDeployment(inputs, jobPlatform(dependencies, metadata.namespace));
@@ -58,6 +60,10 @@ export async function reconcileArchiver(
     });
     return await fetchArchiverState(dependencies, inputs);
   } catch (error) {
+    if (error instanceof NoConsentError) {
+      await removeArchiver(dependencies, schedule);
+      return { unavailableCause: error.problem };
+    }
     const isForeign = error instanceof ForeignObjectError || error instanceof FormerObjectError;
     if (!isForeign && !isRefusal(error)) throw error;
     return { unavailableCause: { reason: isForeign ? "ForeignObject" : "ObjectRefused", message: error.message } };

@@ -29,7 +29,7 @@ import { isRefusal } from "../step-refusal.ts";
 import { findBackupStore } from "./backup-observation.ts";
 import { findRehearsalJob } from "./schedule-observation.ts";
 import { scheduleTimes } from "./schedule-times.ts";
-import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { NoConsentError } from "../store/require-consent.ts";
 import { rehearsalSpace, spaceProblem } from "../../plan/backup/job-space.ts";
 import { snapshotJob } from "../../resources/jobs/snapshot-job.ts";
 
@@ -145,14 +145,15 @@ async function startRehearsal(
     space,
   );
   try {
-    const inherited = inheritedFrom(cluster.spec, store);
-    if (await createJob(dependencies, desired, inherited, (job) => ownObject(schedule, job) !== undefined))
+    const subject = { store, cluster: cluster.spec };
+    if (await createJob(dependencies, desired, subject, (job) => ownObject(schedule, job) !== undefined))
       return undefined;
     return {
       reason: "ForeignObject",
       message: `a Job ${desired.metadata.name} exists that does not belong to this schedule: delete it`,
     };
   } catch (error) {
+    if (error instanceof NoConsentError) return error.problem;
     if (!isRefusal(error)) throw error;
     return { reason: "ObjectRefused", message: error.message };
   }

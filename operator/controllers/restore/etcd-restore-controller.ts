@@ -22,6 +22,7 @@ import { writeStatus } from "../write-status.ts";
 import { observeRestore } from "./restore-observation.ts";
 import { createCheckJob, createFindJob, deleteSourceJob } from "./source-job.ts";
 import { inheritedFrom } from "../../resources/inherited-metadata.ts";
+import { NoConsentError } from "../store/require-consent.ts";
 import { createObject } from "../write-object.ts";
 
 /** The polling interval of a waiting restore. Most changes cause a watch event, but a deadline that passes does not. */
@@ -104,6 +105,8 @@ export class EtcdRestoreController {
     try {
       await createJob();
     } catch (error) {
+      if (error instanceof NoConsentError)
+        return this.#execute(restore, { kind: "Wait", phase: "Validating", ...error.problem });
       if (!isRefusal(error)) throw error;
       const message = `cannot create the Job that reads the backup store: ${error.message}`;
       return this.#execute(restore, { kind: "Wait", phase: "Validating", reason: "JobRefused", message });

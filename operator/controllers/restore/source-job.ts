@@ -13,7 +13,6 @@ import { jobPlatform } from "../limit-rules.ts";
 import { createJob } from "../create-job.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { observeJob } from "../observe-job.ts";
-import { inheritedFrom } from "../../resources/inherited-metadata.ts";
 import { fetchSpace } from "../../plan/backup/job-space.ts";
 import { snapshotJob } from "../../resources/jobs/snapshot-job.ts";
 
@@ -77,7 +76,7 @@ async function createSourceJob(
   const job = sourceJob(restore, { task, store, cluster }, jobPlatform(dependencies, namespace));
   const space = fetchSpace(store, "check", restore.status?.snapshot ?? {}, live ?? { spec: template });
   const desired = task.purpose === "check" ? snapshotJob(job, store, space) : job;
-  await createJob(dependencies, desired, inheritedFrom(cluster, store), () => true);
+  await createJob(dependencies, desired, { store, cluster, isForNewCluster: !inPlace }, () => true);
 }
 
 /** Deletes the find Job or the check Job. These only read, so the next one need not wait for the pod to stop. */

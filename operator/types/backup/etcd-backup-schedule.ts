@@ -121,6 +121,7 @@ export const ETCD_BACKUP_SCHEDULE_STATUS = {
   description: "The observed state of the schedule.",
   properties: {
     observedGeneration: int64("The metadata.generation that this status is based on."),
+    destination: text("Where the backups go, and whether they are encrypted."),
     lastScheduleTime: time("The scheduled time of the last backup that was started."),
     lastSuccessfulTime: time("When the last successful backup completed."),
     nextScheduleTime: time("When the next backup is due."),
@@ -218,5 +219,4 @@ export const ETCD_BACKUP_SCHEDULE: KindDefinition = {
     { name: "Next", type: "string", jsonPath: ".status.nextScheduleTime", description: "When the next backup is due." },
     AGE_COLUMN,
   ],
-  hasStatus: true,
 };

@@ -169,5 +169,4 @@ export const ETCD_BACKUP: KindDefinition = {
     AGE_COLUMN,
     { name: "URI", type: "string", jsonPath: ".status.uri", description: "The URL of the snapshot.", priority: 1 },
   ],
-  hasStatus: true,
 };

@@ -106,5 +106,4 @@ export const ETCD_CLUSTER: KindDefinition = {
     statusReplicasPath: ".status.replicas",
     labelSelectorPath: ".status.selector",
   },
-  hasStatus: true,
 };

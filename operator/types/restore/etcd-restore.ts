@@ -215,5 +215,4 @@ export const ETCD_RESTORE: KindDefinition = {
     },
     AGE_COLUMN,
   ],
-  hasStatus: true,
 };

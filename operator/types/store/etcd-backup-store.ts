@@ -13,6 +13,7 @@ import {
   RELATIVE_PATH_RULE,
   SERVICE_ACCOUNT,
 } from "./store-schema.ts";
+import { ETCD_BACKUP_STORE_STATUS, type EtcdBackupStoreStatus } from "./store-status.ts";
 import { INHERITED_METADATA } from "../cluster-spec/inherited-metadata-schema.ts";
 import { POD_SECURITY_CONTEXT } from "../cluster-spec/pod-identity-schema.ts";
 import { QUANTITY } from "../schema/quantity.ts";
@@ -76,7 +77,7 @@ const S3 = {
     stsEndpoint: {
       type: "string",
       description:
-        "The URL of an STS server, such as MinIO's, that exchanges a ServiceAccount token with the audience sts.min.io for credentials. Omit it if the cloud provider injects credentials into pods.",
+        "The URL of an STS server, such as MinIO's, that exchanges a ServiceAccount token with the audience sts.min.io for credentials. The ServiceAccount's annotation kvorum.io/send-to must list it. Omit it if the cloud provider injects credentials into pods.",
       maxLength: 253,
       "x-kubernetes-validations": [
         {
@@ -261,10 +262,8 @@ export type EtcdBackupStoreSpec = FromSchema<typeof ETCD_BACKUP_STORE_SPEC>;
 /** The spec of an EtcdBackupStore as a user writes it, before defaults are applied. */
 export type EtcdBackupStoreSpecInput = InputOf<typeof ETCD_BACKUP_STORE_SPEC>;
 
-/**
- * A location for backups. It has no status. Its backups and the cluster's BackupReady condition show whether it works.
- */
-export type EtcdBackupStore = CustomResource<"EtcdBackupStore", EtcdBackupStoreSpec, never>;
+/** A location for backups. Its backups and the cluster's BackupReady condition show whether it works. */
+export type EtcdBackupStore = CustomResource<"EtcdBackupStore", EtcdBackupStoreSpec, EtcdBackupStoreStatus>;
 
 /** The definition from which the EtcdBackupStore CRD is generated. */
 export const ETCD_BACKUP_STORE: KindDefinition = {
@@ -277,7 +276,7 @@ export const ETCD_BACKUP_STORE: KindDefinition = {
     description:
       "EtcdBackupStore is a location for backups: a bucket of an S3-compatible server, a container of Azure Blob Storage, or a volume.",
     required: ["spec"],
-    properties: { spec: ETCD_BACKUP_STORE_SPEC },
+    properties: { spec: ETCD_BACKUP_STORE_SPEC, status: ETCD_BACKUP_STORE_STATUS },
   },
   columns: [
     { name: "Bucket", type: "string", jsonPath: ".spec.s3.bucket", description: "The S3 bucket." },
@@ -291,5 +290,4 @@ export const ETCD_BACKUP_STORE: KindDefinition = {
     { name: "Container", type: "string", jsonPath: ".spec.azure.container", description: "The Azure blob container." },
     AGE_COLUMN,
   ],
-  hasStatus: false,
 };

@@ -52,7 +52,7 @@ export const PROXY = {
       items: { type: "string", minLength: 1, maxLength: 253 },
     },
     credentialsSecretRef: referenceTo(
-      "The Secret with the keys username and password, if the proxy requires authentication.",
+      "The Secret with the keys username and password, if the proxy requires authentication. Its annotation kvorum.io/send-to must list the proxy's URL.",
     ),
   },
 } as const satisfies Schema;

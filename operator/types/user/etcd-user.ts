@@ -222,5 +222,4 @@ export const ETCD_USER: KindDefinition = {
       priority: 1,
     },
   ],
-  hasStatus: true,
 };

@@ -192,6 +192,7 @@ await verdicts.conclude(async () => {
     for (const [title, values, expected] of VALID_VALUES)
       checkAccepted(server, title, template(["crds.install=false", ...values]), expected);
     checkCommonMetadata(server);
+    checkStoreWriters();
     checkChangedCharts(server);
     for (const name of readdirSync(EXAMPLES).filter((file) => file.endsWith(".yaml"))) {
       const { isDone, text } = dryRun(server, ["-f", join(EXAMPLES, name)]);
@@ -242,6 +243,22 @@ function checkCommonMetadata(server: BareApiServer): void {
   verdicts.check(
     objects.length > 10 && lacking.length === 0,
     `every object has the common metadata: ${JSON.stringify(lacking)}`,
+  );
+}
+
+/** The right to write a store is the right to read the clusters' data, so no role may hide that. */
+function checkStoreWriters(): void {
+  const roles = parseAllDocuments(template(["crds.install=false"]).text).flatMap((document) => document.toJS() ?? []);
+  const allows = ({ rules = [] }, resource: string, wanted: readonly string[]): boolean =>
+    rules.some(
+      ({ resources, verbs }) =>
+        [resource, "*"].some((name) => resources.includes(name)) &&
+        [...wanted, "*"].some((verb) => verbs.includes(verb)),
+    );
+  const writers = roles.filter((role) => allows(role, "etcdbackupstores", ["create", "update", "patch"]));
+  verdicts.check(
+    writers.length > 0 && writers.every((role) => allows(role, "secrets", ["get"])),
+    "every role that writes stores also reads Secrets",
   );
 }
 

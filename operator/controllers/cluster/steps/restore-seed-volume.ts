@@ -4,7 +4,6 @@ import { keyOf, keyText } from "../../../kube/object-key.ts";
 import { claimAt } from "../../../plan/cluster/member-pod.ts";
 import { seenRevision } from "../../../plan/cluster/partner/successor.ts";
 import { usedRevisions } from "../../../plan/restore/used-revisions.ts";
-import { inheritedFrom } from "../../../resources/inherited-metadata.ts";
 import { snapshotJob } from "../../../resources/jobs/snapshot-job.ts";
 import { restoreJob } from "../../../resources/restore/restore-job.ts";
 import { memberClaim } from "../../../resources/storage/member-claim.ts";
@@ -84,7 +83,8 @@ async function createRestoreJob(context: StepContext): Promise<void> {
   const desired = snapshotJob(job, store, restoreJobSpace(dependencies, cluster, store, key));
   const isOwned = ({ metadata }: StoredJob): boolean =>
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
-  if (!(await createJob(dependencies, desired, inheritedFrom(cluster.spec, store), isOwned)))
+  const subject = { store, cluster: cluster.spec, isForNewCluster: !cluster.status?.restoring };
+  if (!(await createJob(dependencies, desired, subject, isOwned)))
     throw new ForeignObjectError(jobKind.kind, desired.metadata.name);
 }
 

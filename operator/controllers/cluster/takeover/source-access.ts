@@ -84,7 +84,7 @@ async function readLogin(
   { userSecretRef, passwordKey }: TakeOverSpec,
 ): Promise<{ readonly user?: { readonly name: string; readonly password: string }; readonly problem?: string }> {
   if (!userSecretRef) return {};
-  const secret = await externalSecret(dependencies, namespace, userSecretRef.name);
+  const secret = await externalSecret(dependencies, namespace, userSecretRef.name, passwordKey);
   if (!("data" in secret)) return { problem: secret.message };
   const [name = "root", password] = ["username", passwordKey].map((key) =>
     Object.hasOwn(secret.data, key) ? secretText(secret.data, key)?.replace(/\r?\n$/, "") : undefined,

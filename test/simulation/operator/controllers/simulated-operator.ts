@@ -4,6 +4,7 @@ import { EtcdBackupController } from "../../../../operator/controllers/backup/et
 import { EtcdBackupScheduleController } from "../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
 import { EtcdClusterController } from "../../../../operator/controllers/cluster/etcd-cluster-controller.ts";
 import { EtcdRestoreController } from "../../../../operator/controllers/restore/etcd-restore-controller.ts";
+import { reconcileStore } from "../../../../operator/controllers/store/record-store.ts";
 import { EtcdUserController } from "../../../../operator/controllers/user/etcd-user-controller.ts";
 import { Informers } from "../../../../operator/controllers/informers.ts";
 import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
@@ -36,6 +37,7 @@ export interface OperatorEnvironment {
   readonly clock: ManualClock;
   /** The operator's platform settings. A different image models a different release. */
   readonly platform: Platform;
+  readonly checksStoresSinceMs: number;
   /** The destination of the operator's log lines. */
   readonly log: string[];
 }
@@ -45,7 +47,7 @@ export class SimulatedOperator {
   readonly #dependencies: ControllerDependencies;
   readonly #client: MemoryClient;
   readonly #controllers: readonly (readonly [
-    kind: "clusters" | "backups" | "schedules" | "restores" | "users",
+    kind: "stores" | "clusters" | "backups" | "schedules" | "restores" | "users",
     controller: { reconcile(key: string): Promise<unknown> },
   ])[];
 
@@ -53,6 +55,7 @@ export class SimulatedOperator {
     this.#client = client;
     this.#dependencies = dependencies;
     this.#controllers = [
+      ["stores", { reconcile: (key) => reconcileStore(dependencies, key) }],
       ["clusters", new EtcdClusterController(dependencies)],
       ["backups", new EtcdBackupController(dependencies)],
       ["schedules", new EtcdBackupScheduleController(dependencies)],
@@ -62,7 +65,7 @@ export class SimulatedOperator {
   }
 
   static async start(
-    { kube, members, clock, platform, log }: OperatorEnvironment,
+    { kube, members, clock, platform, checksStoresSinceMs, log }: OperatorEnvironment,
     registry = new Registry(),
   ): Promise<SimulatedOperator> {
     const memoryClient = new MemoryClient(kube);
@@ -87,6 +90,7 @@ export class SimulatedOperator {
       podVersions: new ExpiringCache(Infinity),
       signer: SIGNER,
       platform,
+      checksStoresSinceMs,
       clusterMetrics: new ClusterMetrics(registry),
       logger: operatorLogger({ level: "info", format: "text", destination: { write: (line) => log.push(line) } }),
       clock,

@@ -51,6 +51,8 @@ export class Simulation {
   /** The kill points that were reached, in the order of their first occurrence. */
   readonly killPoints = new Set<KillPoint>();
   platform = PLATFORM;
+  /** A store that is older than this counts as stored by an earlier release. */
+  checksStoresSinceMs = START_MS;
   /** The kind and name of every object that has ever existed, by UID. */
   readonly objectNamesByUid = new Map<string, string>();
   /** The number of environment events per round of reconciles. A value of 0.5 means one event in every other round. */
