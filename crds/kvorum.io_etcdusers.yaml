@@ -54,7 +54,7 @@ spec:
                   description: The EtcdCluster to create the user in. The cluster must have TLS enabled, which is the default.
                 name:
                   type: string
-                  description: The user name in etcd and in the certificate. Defaults to this object's name.
+                  description: The user name in etcd and in the certificate. Defaults to this object's name. A name that begins with 'client of ' needs the cluster's spec.connectionUser.
                   maxLength: 64
                   x-kubernetes-validations:
                     - rule: self.matches('^[A-Za-z0-9]([-A-Za-z0-9 ._:@]*[A-Za-z0-9])?$')
@@ -186,6 +186,49 @@ spec:
                       type: string
                       maxLength: 4096
                       description: The value of the annotation kvorum.io/apply. Any other value applies the spec and the password.
+                granted:
+                  type: object
+                  description: What the user of a shared certificate has been granted. It is the limit while the cluster has no spec.connectionUser.
+                  required:
+                    - permissions
+                    - roles
+                  properties:
+                    permissions:
+                      type: array
+                      description: The permissions, as etcd stores them.
+                      maxItems: 4096
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required:
+                          - access
+                          - key
+                          - rangeEnd
+                        properties:
+                          access:
+                            type: string
+                            description: The access to these keys. Watching requires read access, and deleting requires write access.
+                            enum:
+                              - Read
+                              - Write
+                              - ReadWrite
+                          key:
+                            type: string
+                            maxLength: 8192
+                            description: The first key, in hex.
+                          rangeEnd:
+                            type: string
+                            maxLength: 8192
+                            description: The end of the range, in hex.
+                    roles:
+                      type: array
+                      description: The roles, including the user's own.
+                      maxItems: 33
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        maxLength: 4096
+                        description: The name of a role.
                 conditions:
                   type: array
                   description: The latest observations of the object's state, one per condition type.

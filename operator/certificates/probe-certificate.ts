@@ -4,16 +4,16 @@ import { secretText, type SecretData } from "./secret-data.ts";
 
 /**
  * Issues a short-lived client certificate from a user-provided CA, to test whether an etcd accepts that CA and the
- * common name. It names no host, because etcd would compare a host with the operator's address.
+ * subject. It names no host, because etcd would compare a host with the operator's address.
  */
 export async function issueProbeCertificate(
   providedCA: SecretData,
-  commonName: string,
+  subject: string,
   nowMs: number,
 ): Promise<{ readonly cert: Buffer; readonly key: Buffer }> {
   const [chain = "", key = ""] = [secretText(providedCA, "tls.crt"), secretText(providedCA, "tls.key")];
   const issued = await issueCertificate({
-    subject: `CN=${commonName}`,
+    subject,
     hosts: [],
     isCA: false,
     isClientOnly: true,

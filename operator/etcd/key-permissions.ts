@@ -1,5 +1,5 @@
 import { prefixEnd } from "../../server/client/prefix-end.ts";
-import type { UserPermission } from "../types/user/etcd-user.ts";
+import type { UserPermission } from "../types/user/rights-schema.ts";
 import type { KeyPermission } from "../types/user/user-account.ts";
 
 /** The zero byte in hex. etcd uses it as the first key, and as a range end that means "no upper bound". */

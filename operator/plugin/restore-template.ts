@@ -56,6 +56,7 @@ export function restoreTemplate(
     access,
     tls: { mode: tls?.mode },
     auth,
+    connectionUser: spec.connectionUser,
     limits: spec.limits,
     audit: spec.audit,
   } satisfies Record<Exclude<keyof EtcdClusterSpec, OmittedField>, unknown>;

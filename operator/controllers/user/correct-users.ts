@@ -12,6 +12,7 @@ import {
   type UserCorrection,
   type UserLimit,
 } from "../../plan/user/user-corrections.ts";
+import { withinLimit } from "../../plan/user/rights-limit.ts";
 import { isUserRecorded } from "../../plan/user/user-step.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { AllowedUser } from "../../types/user/revocations.ts";
@@ -80,16 +81,18 @@ export async function correctUsers(
 function declaredUsers(dependencies: ControllerDependencies, cluster: EtcdCluster): ReadonlyMap<string, DeclaredUser> {
   const declared = new Map<string, DeclaredUser>();
   for (const user of dependencies.informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster))) {
-    const { desired, isReserved, conflictingUser } = observeUser(dependencies, user, cluster);
+    const { desired, limit, isReserved, conflictingUser } = observeUser(dependencies, user, cluster);
     if (user.metadata.deletionTimestamp !== undefined || isReserved || conflictingUser !== undefined) continue;
     const stale = fromStandby(user, cluster, passwordDigest(dependencies, user) ?? NO_PASSWORD);
+    // This EtcdUser has never been allowed anything.
+    if (limit === "Held" && stale?.generation === undefined) continue;
     const hasPassword = user.spec.login === "Password";
     const setsPassword = hasPassword && stale?.password === undefined;
     declared.set(userName(user), {
       role: userRole(user.metadata.name),
       isRecorded: isUserRecorded(user, cluster),
       hasPassword,
-      desired: stale?.generation === undefined ? desired : undefined,
+      desired: stale?.generation === undefined ? withinLimit(desired, limit) : undefined,
       // Without a Secret, no password is right.
       password: setsPassword ? storedPassword(dependencies, user) || newPassword() : undefined,
     });

@@ -21,6 +21,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { ForeignObjectError } from "../foreign-object-error.ts";
 import { ExpiringCache } from "../../kube/expiring-cache.ts";
 import { writeStatus } from "../write-status.ts";
+import { opensPeerPort } from "./opens-peer-port.ts";
 import { recordFromStandby, writeFromStandby } from "./record-from-standby.ts";
 import { changeUser, observeAccount, observeAuthEnabled, observePassword, setPassword } from "./user-account.ts";
 import { findUserCluster, observeUser } from "./user-observation.ts";
@@ -42,6 +43,7 @@ const ACTION_NEEDED_REASONS: ReadonlySet<UserReason> = new Set([
   "AuthDisabled",
   "NameReserved",
   "NameTaken",
+  "NotAllowed",
   "UserExists",
   "SecretExists",
   "SecretRefused",
@@ -75,11 +77,16 @@ export class EtcdUserController {
     // The record and the step must be based on the same role of the cluster.
     const cluster = findUserCluster(this.#dependencies, finalized);
     const user = await recordFromStandby(this.#dependencies, finalized, cluster);
-    const observed = observeUser(this.#dependencies, user, cluster);
+    const cachedState = observeUser(this.#dependencies, user, cluster);
+    const isUnissued = cluster !== undefined && cachedState.secret === "Unissued";
+    const observed = {
+      ...cachedState,
+      opensPeerPort: isUnissued && (await opensPeerPort(this.#dependencies, user, cluster)),
+    };
     const observation = { ...observed, account: "AsWanted" } as const;
     const step = userStep(observation);
     // Do not query etcd if the user is already blocked, or was verified recently and gets no new credential.
-    const isBlocked = step.kind === "Wait" || step.kind === "Requeue";
+    const isBlocked = (step.kind === "Wait" && step.reason !== "OpensPeerPort") || step.kind === "Requeue";
     const isIssuing = step.kind === "WriteSecret" && step.confirmsAuth;
     if (isBlocked || !cluster || (!isIssuing && this.#wasVerified(user, cluster)))
       return this.#execute(observation, step);
@@ -94,6 +101,9 @@ export class EtcdUserController {
     switch (step.kind) {
       case "RecordTarget":
         await this.#recordUser(user, cluster);
+        return { requeueAfterMs: 0 };
+      case "RecordGranted":
+        await this.#writeStatus(user, { ...user.status, granted: step.granted });
         return { requeueAfterMs: 0 };
       case "Change":
         return this.#change(user, cluster, step);
@@ -279,18 +289,19 @@ const DRIFT_DESCRIPTIONS = {
 } as const;
 
 /**
- * Returns the cache key for a successful check that the user in etcd matches its spec. The key changes with the spec or
- * the password. It also changes after an in-place restore, which replaces the cluster's users, with the site's role, and
+ * Returns the cache key for a successful check that the user in etcd matches its spec. The key changes with the spec, its
+ * limit or the password. It also changes after an in-place restore, which replaces the cluster's users, with the site's role, and
  * with the users that a standby receives.
  */
 function verificationKey(
   dependencies: ControllerDependencies,
   user: EtcdUser,
-  { metadata: { uid }, status }: EtcdCluster,
+  { metadata: { uid }, spec, status }: EtcdCluster,
 ): string {
   return [
     user.metadata.generation,
     uid,
+    JSON.stringify(spec.connectionUser),
     status?.clusterID,
     status?.partner?.role,
     status?.partner?.switchovers,

@@ -1,10 +1,11 @@
 import { keyPermissions } from "../../etcd/key-permissions.ts";
 import { chooseUserOwner } from "../../plan/user/choose-user-owner.ts";
-import type { UserObservation } from "../../plan/user/user-step.ts";
+import type { RightsLimit } from "../../plan/user/rights-limit.ts";
+import { wasReconciled, type UserObservation } from "../../plan/user/user-step.ts";
 import { allowedPeerNames } from "../../resources/tls/cluster-certificates.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
-import { userName, userRole } from "../../types/user/user-names.ts";
+import { CONNECTION_NAME_PREFIX, userName, userRole } from "../../types/user/user-names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { accountKey, BY_ACCOUNT, clusterKey } from "./user-indexes.ts";
 import { userSecretState } from "./user-secret.ts";
@@ -25,8 +26,17 @@ export function observeUser(
     isReserved: allowedPeerNames(user.spec.clusterRef.name).includes(userName(user)),
     conflictingUser: accountOwner?.metadata.uid === user.metadata.uid ? undefined : accountOwner?.metadata.name,
     desired: desiredAccount(user.metadata.name, user.spec),
+    limit: rightsLimit(user, cluster),
     secret: cluster ? userSecretState(dependencies, user, cluster) : "Unissued",
   };
+}
+
+function rightsLimit(user: EtcdUser, cluster: EtcdCluster | undefined): RightsLimit {
+  if (!userName(user).startsWith(CONNECTION_NAME_PREFIX)) return undefined;
+  const { metadata, spec, status } = user;
+  if (cluster?.spec.connectionUser) return desiredAccount(metadata.name, cluster.spec.connectionUser);
+  // An earlier release has recorded only that it applied the spec.
+  return status?.granted ?? (wasReconciled(user) ? desiredAccount(metadata.name, spec) : "Held");
 }
 
 /** Returns the account that the EtcdUser of this name asks for. */

@@ -35,6 +35,6 @@ export function unenforced(cluster: EtcdCluster, isAuthEnabled: boolean | undefi
   const connection = certificateSecretName(name, "Connection");
   return {
     reason: "AuthDisabled",
-    message: `${cause}: set spec.auth.enabled there to true, or to false to give every user full access. With true, the Secret ${connection} gives no access unless an EtcdUser has spec.name "client of ${name}"`,
+    message: `${cause}: set spec.auth.enabled there to true, or to false to give every user full access. With true, the Secret ${connection} gives no access unless an EtcdUser has spec.name "client of ${name}", and spec.connectionUser allows its rights`,
   };
 }

@@ -9,6 +9,7 @@ import { accountChanges, type DesiredAccount } from "./account-changes.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { unenforced, type Unenforced } from "./enforcement.ts";
 import { exceeds } from "./narrow-account.ts";
+import { withinLimit, type RightsLimit } from "./rights-limit.ts";
 import { reportDifference } from "./user-difference.ts";
 
 /** The observed state of an EtcdUser, and the only input of `userStep`. */
@@ -24,6 +25,9 @@ export interface UserObservation {
   /** The name of another EtcdUser that claimed the same etcd user first. */
   readonly conflictingUser: string | undefined;
   readonly desired: DesiredAccount;
+  readonly limit?: RightsLimit;
+  /** Whether a new certificate for the user might open a peer port. */
+  readonly opensPeerPort?: boolean;
   /**
    * The etcd user and its role, or the reason why they cannot be read. AsWanted means that they recently matched the
    * spec, and no change has been observed since.
@@ -43,6 +47,8 @@ export type UserStep =
    * Record the user's name in the status before the user is created. This marks the user as managed by this EtcdUser.
    */
   | { readonly kind: "RecordTarget" }
+  /** Record what the user of a shared certificate has in etcd. */
+  | { readonly kind: "RecordGranted"; readonly granted: DesiredAccount }
   /** `isRepair` means that the account matched the spec until it was changed outside the operator. */
   | { readonly kind: "Change"; readonly changes: readonly AccountChange[]; readonly isRepair: boolean }
   /**
@@ -74,8 +80,16 @@ export function userStep(observation: UserObservation): UserStep {
  * Plans to write the Secret if it needs that. A Secret that has been issued is always renewed, so that its application
  * keeps access. A new one must not allow more than the spec does.
  */
-function secretStep({ cluster, desired, account, secret }: UserObservation, isLastStep = false): UserStep | undefined {
+function secretStep(observation: UserObservation, isLastStep = false): UserStep | undefined {
+  const { cluster, desired, account, secret, opensPeerPort } = observation;
   if (secret === "Current" || !cluster) return undefined;
+  if (secret === "Unissued" && opensPeerPort) {
+    const cause = `the user's certificate might open a peer port, which gives full control of EtcdCluster ${cluster.metadata.name}`;
+    return wait(
+      "OpensPeerPort",
+      `${cause}: the Secret waits until the takeover has finished and the members have restarted`,
+    );
+  }
   if (secret === "Outdated" || cluster.spec.auth?.enabled === false)
     return { kind: "WriteSecret", isLastStep, confirmsAuth: false };
   const isExcessive = account !== "AsWanted" && !("problem" in account) && exceeds(account, desired);
@@ -147,7 +161,7 @@ function accountStep(observation: UserObservation): UserStep | undefined {
   const wasReady = wasReconciled(user);
   if ("problem" in account) {
     // A failover shows the last comparison, which a standby without its primary cannot repeat.
-    const wasChecked = wasReady || hasReason(user, "DiffersFromPrimary", "Stale");
+    const wasChecked = wasReady || hasReason(user, "DiffersFromPrimary", "Stale", "NotAllowed");
     // Signing a certificate needs no member, and a cluster may be hibernated for longer than a certificate is valid.
     if (!wasChecked) return wait("ClusterUnavailable", account.problem);
     return (isUserRecorded(user, cluster) ? secretStep(observation) : undefined) ?? { kind: "Requeue" };
@@ -157,15 +171,17 @@ function accountStep(observation: UserObservation): UserStep | undefined {
     // A restored cluster has the snapshot's users. A user that has one of the operator's roles was created by an
     // EtcdUser, although that EtcdUser may have had a different name.
     const isUnmanaged = account.roles?.some((role) => role.startsWith(USER_ROLE_PREFIX)) === false;
-    if (!isUnmanaged) return { kind: "RecordTarget" };
+    if (!isUnmanaged) return mayManage(observation, account) ? { kind: "RecordTarget" } : notAllowed(user);
     const remedy = `delete it if it is unused (etcdctl user delete '${name}'), or create an EtcdUser with another spec.name`;
     return wait("UserExists", `user ${name} already exists in etcd and was not created by an EtcdUser: ${remedy}`);
   }
   const changes = accountChanges(desired, account);
-  if (changes.length > 0 && (followsPartner(cluster) || user.status?.fromStandby?.generation !== undefined)) {
+  if (changes.length > 0 && isOnlyCompared(observation)) {
     const { reason, message } = reportDifference(user, cluster, account.roles ? "Access" : "Missing");
     return secretStep(observation) ?? wait(reason, message);
   }
+  const limited = limitStep(observation, account);
+  if (limited) return limited;
   if (changes.length > 0 && wasReady && user.spec.drift === "Report") {
     const message = `user ${name} or its role was changed in etcd: revert the change, or set spec.drift to Repair`;
     return secretStep(observation) ?? wait("Drifted", message);
@@ -176,8 +192,42 @@ function accountStep(observation: UserObservation): UserStep | undefined {
   return (isUsable ? secretStep(observation) : undefined) ?? { kind: "Change", changes, isRepair: wasReady };
 }
 
+/** Checks whether the spec is never applied, because it is a standby's. */
+function isOnlyCompared({ user, cluster }: UserObservation): boolean {
+  return (cluster !== undefined && followsPartner(cluster)) || user.status?.fromStandby?.generation !== undefined;
+}
+
+/** A new EtcdUser beyond its limit changes nothing, so that a user from a backup keeps its access. */
+function mayManage(observation: UserObservation, account: UserAccount): boolean {
+  const { desired, limit } = observation;
+  if (isOnlyCompared(observation)) return true;
+  return withinLimit(desired, limit, account) === desired && (limit !== "Held" || account.roles !== undefined);
+}
+
+/** Applies only the part of a spec that its limit allows, so that a revocation never waits, and records the result. */
+function limitStep(observation: UserObservation, account: UserAccount): UserStep | undefined {
+  const { user, desired, limit, secret } = observation;
+  if (limit === undefined) return undefined;
+  const granted = isOnlyCompared(observation) ? desired : withinLimit(desired, limit, account);
+  const changes = accountChanges(granted, account);
+  if (limit === "Held" && !account.roles) return notAllowed(user);
+  if (changes.length > 0) return granted === desired ? undefined : { kind: "Change", changes, isRepair: false };
+  const recorded = user.status?.granted;
+  if (!recorded || accountChanges(granted, recorded).length > 0) return { kind: "RecordGranted", granted };
+  if (granted === desired) return undefined;
+  return (secret === "Outdated" ? secretStep(observation) : undefined) ?? notAllowed(user);
+}
+
+function notAllowed(user: EtcdUser): UserStep {
+  const remedy = `list its permissions and roles in spec.connectionUser of EtcdCluster ${user.spec.clusterRef.name}`;
+  return wait(
+    "NotAllowed",
+    `every holder of a shared certificate is the user ${userName(user)}, so the cluster's owner must allow its rights: ${remedy}`,
+  );
+}
+
 /** Checks whether the account has matched the current spec, even if it has drifted since. */
-function wasReconciled({ metadata, status }: EtcdUser): boolean {
+export function wasReconciled({ metadata, status }: EtcdUser): boolean {
   const ready = findCondition(status?.conditions, "Ready");
   return (matchesSpec(ready) || ready?.reason === "Drifted") && ready?.observedGeneration === metadata.generation;
 }

@@ -16,7 +16,14 @@ import type { Session } from "../session.ts";
 import type { Site } from "./partner-site.ts";
 
 /** The reasons of an EtcdUser that no password can change. */
-const FAILURE_REASONS = new Set(["NameReserved", "NameTaken", "SecretExists", "NoAuthority", "ClusterPaused"]);
+const FAILURE_REASONS = new Set([
+  "NameReserved",
+  "NameTaken",
+  "NotAllowed",
+  "SecretExists",
+  "NoAuthority",
+  "ClusterPaused",
+]);
 
 /** The flags of the commands that copy users. */
 export interface CopyFlags {

@@ -35,6 +35,7 @@ import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { Settings } from "../../types/cluster/settings-schema.ts";
 
 const INCARNATION_FLAG = "--cluster-uid=";
+const PEER_NAMES_FLAG = "--peer-cert-allowed-cn=";
 
 /** The effective settings that the template contains. */
 export type PodSettings = Pick<Settings, "compatibility" | "autoCompaction" | "requests">;
@@ -161,10 +162,15 @@ function memberCommand(
     `--health-port=${String(PORTS.health)}`,
     ...tlsArguments(tlsMode, layout),
     "--",
-    ...(tlsMode === "Disabled" ? [] : [`--peer-cert-allowed-cn=${[...peerNames].join(",")}`]),
+    ...(tlsMode === "Disabled" ? [] : [`${PEER_NAMES_FLAG}${[...peerNames].join(",")}`]),
     ...releaseArguments(compatibility),
     ...serverArguments({ ...spec, server: { ...spec.server, ...(autoCompaction && { autoCompaction }) } }, quota),
   ];
+}
+
+/** Returns the common names that a pod's peer port admits. */
+export function admittedPeerNames(pod: PodWithCommands): readonly string[] {
+  return flagValues(pod, PEER_NAMES_FLAG).flatMap((names) => names.split(","));
 }
 
 /**
@@ -172,7 +178,7 @@ function memberCommand(
  * creation or an in-place restore until the next such restore.
  */
 export function belongsToIncarnation(pod: PodWithCommands, incarnation: string): boolean {
-  return podIncarnations(pod).includes(incarnation);
+  return flagValues(pod, INCARNATION_FLAG).includes(incarnation);
 }
 
 /**
@@ -180,13 +186,13 @@ export function belongsToIncarnation(pod: PodWithCommands, incarnation: string):
  * same name.
  */
 export function belongsToCluster(pod: PodWithCommands, clusterUid: string): boolean {
-  return podIncarnations(pod).some((incarnation) => isIncarnationOf(clusterUid, incarnation));
+  return flagValues(pod, INCARNATION_FLAG).some((incarnation) => isIncarnationOf(clusterUid, incarnation));
 }
 
-function podIncarnations(pod: PodWithCommands): readonly string[] {
+function flagValues(pod: PodWithCommands, flag: string): readonly string[] {
   return containerCommands(pod)
-    .filter((argument) => argument.startsWith(INCARNATION_FLAG))
-    .map((argument) => argument.slice(INCARNATION_FLAG.length));
+    .filter((argument) => argument.startsWith(flag))
+    .map((argument) => argument.slice(flag.length));
 }
 
 const POD_ENV: readonly EnvVar[] = [

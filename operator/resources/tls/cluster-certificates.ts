@@ -1,5 +1,5 @@
 import { providedSecretName } from "../../types/cluster/provided-secret.ts";
-import { borrowedCommonName } from "../../types/cluster/takeover-state.ts";
+import { borrowedCommonName, takeOverTls } from "../../types/cluster/takeover-state.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import {
   certificateSecretName,
@@ -10,7 +10,7 @@ import {
   podName,
 } from "../../types/names.ts";
 import type { CertificatePurpose } from "../../types/names.ts";
-import { MEMBER_NAME_PREFIX, ROOT_USER } from "../../types/user/user-names.ts";
+import { CONNECTION_NAME_PREFIX, MEMBER_NAME_PREFIX, ROOT_USER } from "../../types/user/user-names.ts";
 import type { MemberSecrets } from "./member-secrets.ts";
 
 /** The desired state of a Secret with a certificate: its purpose, its subject and its hosts. */
@@ -26,7 +26,7 @@ export interface DesiredCertificate {
   readonly commonName: string;
   /** If true, `commonName` is written as the organizational unit instead, so the certificate authenticates no user. */
   readonly isAnonymous?: boolean;
-  /** The DNS names and IP addresses of the server that presents the certificate. Empty for a client certificate. */
+  /** The DNS names and IP addresses of the server that presents the certificate. A client needs none. */
   readonly hosts: readonly string[];
   /** The user-provided Secret that the certificate is copied from. Undefined if the operator issues the certificate. */
   readonly providedSecret?: string;
@@ -41,6 +41,13 @@ export function certificateSubject({ commonName, isAnonymous = false }: DesiredC
 
 /** The default DNS domain of a Kubernetes cluster. */
 const CLUSTER_DOMAIN = "cluster.local";
+
+/**
+ * In a takeover, the CA of the old members' peers signs the applications' certificate. etcd's peer port refuses a
+ * certificate whose addresses do not include the caller's, and its client port does not compare them (etcd
+ * transport/listener_tls.go, checkCertSAN).
+ */
+const NO_CALLER_ADDRESS = "0.0.0.0";
 
 /** Returns the common name of a cluster's members. */
 export function memberCommonName(cluster: string): string {
@@ -102,7 +109,8 @@ export function clusterCertificates(
     // Taking a snapshot requires the role root. The user root always exists if authentication is enabled, even when
     // there is no quorum to add another user.
     buildCertificate("Backup", ROOT_USER),
-    buildCertificate("Connection", `client of ${name}`, {
+    buildCertificate("Connection", `${CONNECTION_NAME_PREFIX}${name}`, {
+      hosts: takeOverTls(cluster)?.peerURLs ? [NO_CALLER_ADDRESS] : [],
       extraData: { endpoints: clientUrl(cluster.metadata, true) },
     }),
   ];

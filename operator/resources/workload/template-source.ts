@@ -30,6 +30,7 @@ type UnhashedField =
   | "disruption"
   | "service"
   | "access"
+  | "connectionUser"
   | "deletionPolicy"
   | "finalBackup"
   | "ignoreSuccessor"

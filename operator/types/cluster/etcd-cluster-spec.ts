@@ -17,6 +17,7 @@ import { TAKE_OVER } from "../cluster-spec/takeover-schema.ts";
 import { ENV } from "../cluster-spec/env-schema.ts";
 import { INHERITED_METADATA } from "../cluster-spec/inherited-metadata-schema.ts";
 import { MEMBER_SERVICE_ACCOUNT, POD_SECURITY_CONTEXT } from "../cluster-spec/pod-identity-schema.ts";
+import { CONNECTION_USER } from "../user/rights-schema.ts";
 import { PARTNER } from "../cluster-spec/partner-schema.ts";
 
 /**
@@ -227,6 +228,7 @@ export const ETCD_CLUSTER_TEMPLATE = {
     access: ACCESS,
     tls: TLS,
     auth: AUTH,
+    connectionUser: CONNECTION_USER,
     limits: LIMITS,
     audit: AUDIT,
     deletionPolicy: {

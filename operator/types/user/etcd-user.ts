@@ -7,48 +7,8 @@ import type { CustomResource } from "../object-meta.ts";
 import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, InputOf, Schema } from "../schema/schema.ts";
 import { int64, text } from "../schema/status-fields.ts";
-import { APPLY_ANNOTATION, MEMBER_NAME_PREFIX, ROOT_USER, USER_ROLE_PREFIX } from "./user-names.ts";
-
-const MAX_KEY_LENGTH = 1024;
-
-const KEY = { type: "string", minLength: 1, maxLength: MAX_KEY_LENGTH } as const satisfies Schema;
-
-const PERMISSION = {
-  type: "object",
-  required: ["access"],
-  properties: {
-    access: {
-      type: "string",
-      description: "The access to these keys. Watching requires read access, and deleting requires write access.",
-      enum: ["Read", "Write", "ReadWrite"],
-    },
-    key: { ...KEY, description: "A single key." },
-    prefix: { ...KEY, description: "All keys with this prefix, such as /shop/." },
-    range: {
-      type: "object",
-      description: "A range of keys, in byte order.",
-      required: ["from", "to"],
-      properties: {
-        from: { ...KEY, description: "The start of the range (inclusive)." },
-        to: { ...KEY, description: "The end of the range (exclusive)." },
-      },
-      "x-kubernetes-validations": [
-        { rule: "self.from < self.to", message: "from must sort before to, or the range is empty" },
-      ],
-    },
-    everything: {
-      type: "boolean",
-      description: "All keys.",
-      "x-kubernetes-validations": [{ rule: "self", message: "everything must be true or omitted" }],
-    },
-  },
-  "x-kubernetes-validations": [
-    {
-      rule: "(has(self.key) ? 1 : 0) + (has(self.prefix) ? 1 : 0) + (has(self.range) ? 1 : 0) + (has(self.everything) ? 1 : 0) == 1",
-      message: "a permission must set exactly one of key, prefix, range and everything",
-    },
-  ],
-} as const satisfies Schema;
+import { RIGHTS } from "./rights-schema.ts";
+import { APPLY_ANNOTATION, MEMBER_NAME_PREFIX, ROOT_USER } from "./user-names.ts";
 
 /** `EtcdUser.spec`. */
 export const ETCD_USER_SPEC = {
@@ -61,7 +21,8 @@ export const ETCD_USER_SPEC = {
     ),
     name: {
       type: "string",
-      description: "The user name in etcd and in the certificate. Defaults to this object's name.",
+      description:
+        "The user name in etcd and in the certificate. Defaults to this object's name. A name that begins with 'client of ' needs the cluster's spec.connectionUser.",
       maxLength: 64,
       "x-kubernetes-validations": [
         {
@@ -87,32 +48,7 @@ export const ETCD_USER_SPEC = {
         "What happens if the user's roles or permissions are changed directly in etcd. Repair (the default): the operator reverts the change. Report: the change stays until this spec changes, and the user is not Ready.",
       enum: ["Repair", "Report"],
     },
-    permissions: {
-      type: "array",
-      description:
-        "The user's permissions. The operator keeps exactly these in a role dedicated to the user. Without them, the user has only the permissions of its other roles.",
-      maxItems: 64,
-      "x-kubernetes-list-type": "atomic",
-      items: PERMISSION,
-    },
-    roles: {
-      type: "array",
-      description:
-        "Additional roles to grant to the user. They must exist in etcd, and the operator does not modify them.",
-      maxItems: 32,
-      "x-kubernetes-list-type": "set",
-      items: {
-        type: "string",
-        minLength: 1,
-        maxLength: 256,
-        "x-kubernetes-validations": [
-          {
-            rule: `!self.startsWith('${USER_ROLE_PREFIX}')`,
-            message: "this role belongs to an EtcdUser: copy its permissions to spec.permissions instead",
-          },
-        ],
-      },
-    },
+    ...RIGHTS,
   },
   "x-kubernetes-validations": [
     {
@@ -139,6 +75,38 @@ const FROM_STANDBY = {
   },
 } as const satisfies Schema;
 
+const GRANTED = {
+  type: "object",
+  description:
+    "What the user of a shared certificate has been granted. It is the limit while the cluster has no spec.connectionUser.",
+  required: ["permissions", "roles"],
+  properties: {
+    permissions: {
+      type: "array",
+      description: "The permissions, as etcd stores them.",
+      // Each of a spec's permissions can overlap each of a limit's.
+      maxItems: RIGHTS.permissions.maxItems ** 2,
+      "x-kubernetes-list-type": "atomic",
+      items: {
+        type: "object",
+        required: ["access", "key", "rangeEnd"],
+        properties: {
+          access: RIGHTS.permissions.items.properties.access,
+          key: { ...text("The first key, in hex."), maxLength: 8192 },
+          rangeEnd: { ...text("The end of the range, in hex."), maxLength: 8192 },
+        },
+      },
+    },
+    roles: {
+      type: "array",
+      description: "The roles, including the user's own.",
+      maxItems: RIGHTS.roles.maxItems + 1,
+      "x-kubernetes-list-type": "atomic",
+      items: text("The name of a role."),
+    },
+  },
+} as const satisfies Schema;
+
 /** `EtcdUser.status`. */
 export const ETCD_USER_STATUS = {
   type: "object",
@@ -152,6 +120,7 @@ export const ETCD_USER_STATUS = {
     ),
     clusterUID: text("The UID of the EtcdCluster that the user was created in."),
     fromStandby: FROM_STANDBY,
+    granted: GRANTED,
     conditions: CONDITIONS,
   },
 } as const satisfies Schema;
@@ -161,9 +130,6 @@ export type EtcdUserSpec = FromSchema<typeof ETCD_USER_SPEC>;
 
 /** The spec of an EtcdUser as a user writes it, before defaults are applied. */
 export type EtcdUserSpecInput = InputOf<typeof ETCD_USER_SPEC>;
-
-/** One entry of `spec.permissions`. */
-export type UserPermission = FromSchema<typeof PERMISSION>;
 
 /** The observed state of an EtcdUser. */
 export type EtcdUserStatus = FromSchema<typeof ETCD_USER_STATUS>;

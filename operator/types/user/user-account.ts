@@ -1,4 +1,4 @@
-import type { UserPermission } from "./etcd-user.ts";
+import type { UserPermission } from "./rights-schema.ts";
 
 /**
  * A role's permission on a key range, as etcd stores it. The keys are hex-encoded, so that permissions can be compared.

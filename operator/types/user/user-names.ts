@@ -10,6 +10,9 @@ export const ROOT_USER = "root";
  */
 export const MEMBER_NAME_PREFIX = "member of ";
 
+/** The prefix of the common name in a certificate that a cluster's applications share. Sites with one CA accept each other's. */
+export const CONNECTION_NAME_PREFIX = "client of ";
+
 /** The annotation of an EtcdUser whose every new value makes a stale spec and password apply. */
 export const APPLY_ANNOTATION = "kvorum.io/apply";
 

@@ -8,6 +8,9 @@ export const USER_REASONS = {
   AuthDisabled: "the user matches its spec, but authentication is off and spec.auth.enabled does not say false",
   AuthPending: "the user matches its spec, and waits for the cluster to report that authentication is on",
   NameReserved: "the name is reserved for the operator or the members",
+  NotAllowed:
+    "the user is that of a shared certificate, and its spec asks for more than the cluster's owner has allowed",
+  OpensPeerPort: "the Secret waits, because its certificate would open a peer port during a takeover",
   NameTaken: "another EtcdUser manages the same user",
   UserExists: "the user exists in etcd and was not created by an EtcdUser; the operator leaves it unchanged",
   SecretExists: "a Secret of the same name has another owner; the operator leaves it unchanged",

@@ -2,9 +2,13 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { checkSourceTls } from "../../../operator/controllers/cluster/takeover/check-source-tls.ts";
+import { opensPeerPort } from "../../../operator/controllers/user/opens-peer-port.ts";
+import { probeTls } from "../../../operator/etcd/probe-tls.ts";
+import { clusterCertificates } from "../../../operator/resources/tls/cluster-certificates.ts";
+import { issueCertificate } from "../../../server/host/x509/issue-certificate.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
 import { peerChecker } from "../../../server/main/pod/peer-checks.ts";
-import { etcdCluster } from "../../support/operator/operator-objects.ts";
+import { etcdCluster, etcdUser } from "../../support/operator/operator-objects.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { createSourceCA, issueFrom, tlsSecretData } from "../../support/tls/source-certificates.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
@@ -40,17 +44,26 @@ async function startSource({ flags = [], subject = "CN=etcd", trusted = ca, sign
   return etcd;
 }
 
-/** Runs the operator's check against the etcd, with the given CA as `spec.tls.authoritySecretRef`. */
-function check(etcd, providedCA = ca, request = {}, certificates = {}) {
+const cluster = etcdCluster({ tls: { mode: "Required", authoritySecretRef: { name: "ca" } } }, "x");
+const holding = {
+  ...cluster,
+  status: { takeOver: { phase: "Holding", tls: { peerURLs: [PEER_URL], peerNames: [] } } },
+};
+
+function dependenciesFor(etcd, providedCA = ca) {
   const secret = { metadata: { labels: { "kvorum.io/authority-of": "x" } }, data: tlsSecretData(providedCA) };
-  const dependencies = {
+  const none = { get: () => undefined, byIndex: () => [] };
+  return {
     clock: { unixMs: Date.now },
-    informers: { providedCAs: { get: () => secret } },
+    informers: { providedCAs: { get: () => secret }, pods: none, claims: none, statefulSets: none },
     requestPeer: (_url, options) => peerRequest(`${etcd.peerUrl}/version`, options),
   };
-  const cluster = etcdCluster({ tls: { mode: "Required", authoritySecretRef: { name: "ca" } } }, "x");
+}
+
+/** Runs the operator's check against the etcd, with the given CA as `spec.tls.authoritySecretRef`. */
+function check(etcd, providedCA = ca, request = {}, certificates = {}) {
   const members = [{ name: "etcd-0", peerUrls: [PEER_URL] }];
-  return checkSourceTls(dependencies, cluster, { request, members, certificates });
+  return checkSourceTls(dependenciesFor(etcd, providedCA), cluster, { request, members, certificates });
 }
 
 const refusal = (text) => ({ tlsProblem: expect.stringContaining(text) });
@@ -72,6 +85,42 @@ test("the members keep their own name if the etcd accepts it, and a wrong CA of 
 test("the members borrow the peers' name from an etcd that restricts it", async () => {
   const etcd = await startSource({ flags: ["--peer-cert-allowed-cn=etcd"] });
   expect((await check(etcd)).tls).toMatchObject({ peerNames: ["etcd"], commonName: "etcd" });
+});
+
+test.each([
+  [[], [true, true]],
+  [["--peer-cert-allowed-cn=etcd"], [false, false]],
+  [["--peer-cert-allowed-cn=etcd,shop"], [true, false]],
+  [["--peer-cert-allowed-hostname=etcd-0.etcd"], [false, false]],
+])(
+  "with the flags %j, the certificates of a user without and with a password open the peer port: %j",
+  async (flags, opens) => {
+    const dependencies = dependenciesFor(await startSource({ flags }));
+    const users = [etcdUser(), etcdUser({ login: "Password" })];
+    expect(await Promise.all(users.map((user) => opensPeerPort(dependencies, user, holding)))).toEqual(opens);
+  },
+);
+
+test("the applications' certificate of a takeover opens the etcd's client port, but not its peer port", async () => {
+  const files = writeFiles(await issueFrom(ca, "CN=etcd", HOSTS), ca);
+  const clientTls = [
+    `--cert-file=${files.certFile}`,
+    `--key-file=${files.keyFile}`,
+    `--trusted-ca-file=${files.trustedCaFile}`,
+  ];
+  const etcd = await startSource({ flags: [...clientTls, "--client-cert-auth"] });
+  const probeAs = async (owner, port) => {
+    const { commonName, hosts } = clusterCertificates(owner).find(({ purpose }) => purpose === "Connection");
+    const validity = { notBefore: new Date(Date.now() - 60_000), notAfter: new Date(Date.now() + 3_600_000) };
+    const request = { subject: `CN=${commonName}`, hosts, isCA: false, isClientOnly: true, issuer: ca, ...validity };
+    const { certificate, key } = await issueCertificate(request);
+    return (await probeTls(peerRequest, port, { cert: Buffer.from(certificate), key: Buffer.from(key) })).kind;
+  };
+  expect(await probeAs(cluster, etcd.peerUrl)).toBe("Accepted");
+  expect([await probeAs(holding, etcd.clientUrl), await probeAs(holding, etcd.peerUrl)]).toEqual([
+    "Accepted",
+    "Refused",
+  ]);
 });
 
 test("an etcd that hides its name behind TLS 1.2 needs peerCommonNames", async () => {

@@ -19,6 +19,8 @@ const KILL_TIMEOUT_MS = 180_000;
 /** The operator under test, installed once from its Helm chart. */
 export class OperatorDeployment {
   readonly #reader: KubeReader;
+  /** Whether the installed chart is that of an earlier release, whose CRDs lack the newer fields. */
+  isEarlierRelease = false;
 
   constructor(reader: KubeReader) {
     this.#reader = reader;
@@ -30,6 +32,7 @@ export class OperatorDeployment {
    */
   async install(image: string, root = repositoryRoot): Promise<void> {
     const colon = image.lastIndexOf(":");
+    this.isEarlierRelease = root !== repositoryRoot;
     await upgradeChart(
       root,
       "--create-namespace",

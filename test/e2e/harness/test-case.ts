@@ -103,7 +103,8 @@ export class TestCase {
     if (this.isPlain) return { tls: { mode: "Disabled" }, ...spec };
     const user = { clusterRef: { name: cluster }, name: `client of ${cluster}`, roles: ["root"] };
     await this.applyKvorum("EtcdUser", `${cluster}-observer`, user);
-    return { auth: { enabled: true }, ...spec };
+    const consent = this.operator.isEarlierRelease ? {} : { connectionUser: { roles: user.roles } };
+    return { auth: { enabled: true }, ...consent, ...spec };
   }
 
   /** Deletes any namespace left by an earlier run, and creates a new one with the restricted Pod Security profile. */

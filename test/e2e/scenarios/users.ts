@@ -81,12 +81,9 @@ async function checkReadmeCluster(test: TestCase): Promise<void> {
 
   cluster.observer.useTls(await test.certificate("example-kvorum-operator", "example-client"));
   const connection = await test.certificate("example-connection", "example-client");
-  await test.applyKvorum("EtcdUser", "everyone", {
-    clusterRef,
-    name: "client of example",
-    permissions: [{ access: "ReadWrite", everything: true }],
-  });
-  await cluster.patch({ auth: { enabled: true } });
+  const everything = { permissions: [{ access: "ReadWrite", everything: true }] };
+  await test.applyKvorum("EtcdUser", "everyone", { clusterRef, name: "client of example", ...everything });
+  await cluster.patch({ auth: { enabled: true }, connectionUser: everything });
   const results = new Set<string>();
   await waitUntil("the user has its Secret", async () => {
     results.add(await put(cluster, connection, "/other"));

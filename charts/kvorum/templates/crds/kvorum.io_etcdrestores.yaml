@@ -1979,6 +1979,78 @@ spec:
                         enabled:
                           type: boolean
                           description: If true, each client may do only what its user's roles allow. Requires tls.mode Required. If false, every client has full access, also with the Secret of an EtcdUser.
+                    connectionUser:
+                      type: object
+                      description: The most that an EtcdUser named "client of NAME" may grant, and so every holder of the Secret NAME-connection. If unset, such a user keeps its rights and gains none.
+                      properties:
+                        permissions:
+                          type: array
+                          description: The keys that it may get access to.
+                          maxItems: 64
+                          x-kubernetes-list-type: atomic
+                          items:
+                            type: object
+                            required:
+                              - access
+                            properties:
+                              access:
+                                type: string
+                                description: The access to these keys. Watching requires read access, and deleting requires write access.
+                                enum:
+                                  - Read
+                                  - Write
+                                  - ReadWrite
+                              key:
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
+                                description: A single key.
+                              prefix:
+                                type: string
+                                minLength: 1
+                                maxLength: 1024
+                                description: All keys with this prefix, such as /shop/.
+                              range:
+                                type: object
+                                description: A range of keys, in byte order.
+                                required:
+                                  - from
+                                  - to
+                                properties:
+                                  from:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 1024
+                                    description: The start of the range (inclusive).
+                                  to:
+                                    type: string
+                                    minLength: 1
+                                    maxLength: 1024
+                                    description: The end of the range (exclusive).
+                                x-kubernetes-validations:
+                                  - rule: self.from < self.to
+                                    message: from must sort before to, or the range is empty
+                              everything:
+                                type: boolean
+                                description: All keys.
+                                x-kubernetes-validations:
+                                  - rule: self
+                                    message: everything must be true or omitted
+                            x-kubernetes-validations:
+                              - rule: "(has(self.key) ? 1 : 0) + (has(self.prefix) ? 1 : 0) + (has(self.range) ? 1 : 0) + (has(self.everything) ? 1 : 0) == 1"
+                                message: a permission must set exactly one of key, prefix, range and everything
+                        roles:
+                          type: array
+                          description: The roles that it may get. The role root allows everything.
+                          maxItems: 32
+                          x-kubernetes-list-type: set
+                          items:
+                            type: string
+                            minLength: 1
+                            maxLength: 256
+                            x-kubernetes-validations:
+                              - rule: "!self.startsWith('kvorum.io/etcduser/')"
+                                message: "this role belongs to an EtcdUser: copy its permissions to spec.permissions instead"
                     limits:
                       type: array
                       description: Quotas and rate limits for key prefixes and users. An entry without limits only measures usage. The first entry here or in audit.rules restarts the members once, and later changes restart nothing. See docs/operator/tenants.md.

@@ -100,7 +100,8 @@ async function checkPeers(
   const caProblem = cluster.spec.tls?.authoritySecretRef ? providedCAProblem(dependencies, cluster) : "it is not set";
   if (!ca || caProblem !== undefined)
     return `its peers use TLS, so spec.tls.authoritySecretRef must name their CA with its key (${caProblem ?? ""}). Without that key, ${IMPORT_ADVICE}`;
-  const probeAs = (commonName: string | undefined) => probePeers(dependencies, cluster, peers, ca, commonName);
+  const probeAs = (commonName: string | undefined) =>
+    probePeers(dependencies, cluster, peers, ca, commonName === undefined ? undefined : `CN=${commonName}`);
   const probes = await probeAs(memberCommonName(cluster.metadata.name));
   const trust = { trusted: firstCertificate(ca) + clientCAs, nowMs: dependencies.clock.unixMs() };
   const problem = probes.map((probe) => peerProblem(probe, trust, request)).find((text) => text !== undefined);
@@ -128,17 +129,17 @@ async function checkPeers(
   return `${refusing.name} refuses a peer certificate from the CA of spec.tls.authoritySecretRef: check its --peer-trusted-ca-file, and put its --peer-cert-allowed-cn in ${NAMES_FIELD}, or its --peer-cert-allowed-hostname in spec.tls.names`;
 }
 
-/** Calls each peer with a certificate from the CA, or with none if `commonName` is undefined. */
-async function probePeers(
+/** Calls each peer with a certificate from the CA, or with none if `subject` is undefined. */
+export async function probePeers(
   { requestPeer, clock }: ControllerDependencies,
   { metadata }: EtcdCluster,
   peers: readonly Peer[],
   ca: SecretData,
-  commonName: string | undefined,
+  subject: string | undefined,
 ): Promise<readonly (Peer & TlsProbe)[]> {
   // Imported on demand, because the code that issues certificates takes 25 MB of memory.
   const { issueProbeCertificate } = await import("../../../certificates/probe-certificate.ts");
-  const identity = commonName === undefined ? {} : await issueProbeCertificate(ca, commonName, clock.unixMs());
+  const identity = subject === undefined ? {} : await issueProbeCertificate(ca, subject, clock.unixMs());
   return Promise.all(
     peers.map(async (peer) => {
       const url = namespaceUrl(peer.url, metadata.namespace) ?? "";

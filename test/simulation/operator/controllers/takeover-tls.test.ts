@@ -2,6 +2,7 @@ import { X509Certificate } from "node:crypto";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { secretCertificate, secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
+import { etcdUser } from "../../../support/operator/operator-objects.ts";
 import { createSourceCA, issueFrom, tlsSecretData } from "../../../support/tls/source-certificates.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
@@ -76,6 +77,29 @@ test("the clients' CA stays trusted after the takeover, until the cluster has mo
   ]);
   for (let renewal = 0; renewal < 3; renewal++) await simulation.advanceDays(250);
   expect([trustedNames("x-connection"), trustedNames("x-kvorum-member-1")]).toEqual([["Kvorum"], ["Kvorum"]]);
+});
+
+test.each([
+  ["the old members admit its certificate", undefined, {}, "OpensPeerPort"],
+  ["the old members admit its certificate without a name", undefined, { login: "Password" }, "OpensPeerPort"],
+  ["it has the name of the old peers", "etcd", { name: "etcd" }, "OpensPeerPort"],
+  ["only the new members admit its name", "etcd", { name: "listed" }, "OpensPeerPort"],
+  ["no peer port admits its certificate", "etcd", {}, "UserReady"],
+])("if %s, a new user's Secret exists only once every peer port refuses it", async (_, allowedName, spec, reason) => {
+  requestTakeover(peerCA, allowedName);
+  patchSpec({ auth: { enabled: false }, bootstrap: { takeOver: { peerCommonNames: ["etcd", "listed"] } } });
+  await waitForPhase("Holding");
+  simulation.objects.create("users", etcdUser(spec));
+  await simulation.settle();
+  const userReason = () => findCondition(simulation.objects.get("users", "shop").status.conditions, "Ready").reason;
+  const hasSecret = () => simulation.objects.find("secrets", "shop") !== undefined;
+  expect([userReason(), hasSecret()]).toEqual([reason, reason === "UserReady"]);
+  simulation.beforeReconcile = () => {
+    if (spec.name && admittedNames().some((names) => names.includes(spec.name))) expect(hasSecret()).toBe(false);
+  };
+  stopSource();
+  await waitUntilFinished();
+  expect([userReason(), hasSecret()]).toEqual(["UserReady", true]);
 });
 
 test("a wrong CA is refused before any certificate is issued, so correcting it starts no rotation", async () => {

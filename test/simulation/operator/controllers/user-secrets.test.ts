@@ -33,7 +33,7 @@ test.each([
   ["the role root", { roles: ["root"] }],
   ["the name of the connection Secret's user", { name: "client of x" }],
 ])("a user with %s gets its Secret once authentication is on, and does not delay that", async (_, spec) => {
-  await createWithUser({}, spec);
+  await createWithUser({ connectionUser: { permissions } }, spec);
   expect([state(), ready().status, await unenforcedUsers()]).toEqual(["AuthDisabled, no Secret", "False", "0"]);
   expect(ready().message).toContain("set spec.auth.enabled");
   await simulation.settle({ auth: { enabled: true } });

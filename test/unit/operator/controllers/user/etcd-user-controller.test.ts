@@ -43,7 +43,7 @@ const readyCondition = (name = "shop") => fixture.condition("users", name, "Read
 
 /** Creates EtcdCluster x, whose only member is a local process. Every address connects to that member. */
 async function createCluster({ endpoint, secrets }: SecuredMember, auth = { enabled: false }): Promise<void> {
-  const spec = { replicas: 1, tls: { mode: "Required" }, auth } as const;
+  const spec = { replicas: 1, tls: { mode: "Required" }, auth, connectionUser: { roles: ["root"] } } as const;
   const status = { clusterID: "c1", tls: { mode: "Required" }, auth };
   const { metadata } = await fixture.put("clusters", { ...etcdCluster(spec), status } as never);
   const ownerReferences = [{ apiVersion: "v1", kind: "EtcdCluster", name: "x", uid: metadata.uid }];
