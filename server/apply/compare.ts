@@ -1,5 +1,12 @@
+import { must } from "../base/assert.ts";
 import type { Pace } from "../base/pace.ts";
-import { newCacheAllowance, fetchRecords, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
+import {
+  fetchInBatches,
+  newCacheAllowance,
+  type CacheAllowance,
+  type Fetching,
+  type RecordCache,
+} from "../mvcc/fetching.ts";
 import type { KeyHistory } from "../mvcc/key-history.ts";
 import { keyRange, type KeyRange } from "../mvcc/key-range.ts";
 import type { KeyVersion } from "../mvcc/key-version.ts";
@@ -15,7 +22,7 @@ export interface CompareSource {
   readonly pace: Pace;
 }
 
-/** The number of keys that are compared in one time slice. All of their records may have to be fetched. */
+/** The number of keys that are compared in one time slice. */
 const SLICE_KEYS = 500;
 
 /** Checks whether all compares hold. An empty list holds. */
@@ -44,11 +51,27 @@ function* holdsForAllKeys({ view, records, pace }: CompareSource, compare: Compa
     };
     remaining = range.isSingle ? visitOne(view, range, visit) : view.index.scan(remaining, SLICE_KEYS, visit);
     if (found.length > 0) isMissing = false;
-    const fetched = needsRecords(compare) ? yield* fetchRecords(records, found, cacheAllowance) : undefined;
-    if (!found.every((version, i) => compareHolds(compare, comparedKey(version, fetched?.[i])))) return false;
+    const holds = needsRecords(compare)
+      ? yield* holdsForRecords(records, compare, found, cacheAllowance)
+      : found.every((version) => compareHolds(compare, comparedKey(version)));
+    if (!holds) return false;
     if (pace.shouldYield(visitedCount)) yield;
   }
   return !isMissing || compareHolds(compare, undefined);
+}
+
+/** Holds one batch of records at a time, because a compare of a few bytes may cover more values than fit in memory. */
+function* holdsForRecords(
+  cache: RecordCache,
+  compare: Compare,
+  versions: readonly KeyVersion[],
+  allowance: CacheAllowance,
+): Fetching<boolean> {
+  let next = 0;
+  for (const batch of fetchInBatches(cache, versions, allowance))
+    if (!(yield* batch).every((record) => compareHolds(compare, comparedKey(must(versions[next++]), record))))
+      return false;
+  return true;
 }
 
 function visitOne({ index }: RangeView, { from }: KeyRange, visit: (history: KeyHistory) => void): undefined {
