@@ -3,7 +3,7 @@ import type { RangeRequest } from "../proto/gen/rpc_pb.js";
 import { newCacheAllowance, type Fetching, type RecordCache } from "./fetching.ts";
 import { VersionCollector } from "./version-collector.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";
-import { recordBytes, type KeyVersion } from "./key-version.ts";
+import { RECORD_OVERHEAD_BYTES, recordBytes, type KeyVersion } from "./key-version.ts";
 import { buildRangeResponse, type RangeWireResponse } from "./range-wire-response.ts";
 import { rangeLimit, readRevision, recordStripper, type RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
@@ -13,6 +13,26 @@ import { revisionHeader } from "./response-header.ts";
  * MiB.
  */
 const CHUNK_BYTES = 1024 * 1024;
+/** A stream has two chunks in flight, each as stored records and as an encoded message. */
+const CHUNK_COPIES = 2;
+const MAX_STREAM_BYTES = 2 * CHUNK_COPIES * CHUNK_BYTES;
+
+/** Returns the memory that a stream of this range would need now. It looks at one slice of the index. */
+export function streamBytes(view: RangeView, request: RangeRequest): number {
+  if (request.countOnly) return 0;
+  let bytes = 0;
+  const revision = readRevision(view, Number(request.revision));
+  const collector = new VersionCollector(
+    revision,
+    Math.min(rangeLimit(request), CHUNK_BYTES / RECORD_OVERHEAD_BYTES),
+    undefined,
+    (version) => {
+      bytes += recordBytes([version]);
+    },
+  );
+  const rest = collector.visit(view.index, keyRange(request.key, request.rangeEnd));
+  return (rest && !collector.isComplete) || bytes >= CHUNK_BYTES ? MAX_STREAM_BYTES : CHUNK_COPIES * bytes;
+}
 
 /**
  * Reads a range in chunks, in key order and at a single revision. It scans the index in time slices, and holds the

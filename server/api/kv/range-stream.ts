@@ -3,7 +3,7 @@ import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
 import { readRange, type RangeWireResponse } from "../../mvcc/range-wire-response.ts";
-import { RangeChunks } from "../../mvcc/range-chunks.ts";
+import { RangeChunks, streamBytes } from "../../mvcc/range-chunks.ts";
 import { StreamedRange } from "../../mvcc/streamed-range.ts";
 import type { Node } from "../../node/node.ts";
 import {
@@ -22,12 +22,6 @@ import { LongCall } from "../long-call.ts";
 import { checkRange } from "./kv-checks.ts";
 import { drainWithTimeout } from "../drain-with-timeout.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
-
-/**
- * The memory that a stream reserves from the member's budget for responses. It covers two chunks in flight, each as
- * stored records and as an encoded message.
- */
-const RESERVED_BYTES = 4 * 1024 * 1024;
 
 /**
  * After this time, a stream that blocks a compaction or a snapshot installation is aborted. Otherwise a client that
@@ -90,8 +84,14 @@ async function sendChunks(
   checkPermission: () => void,
 ): Promise<void> {
   refuseIfCorrupt(node);
-  // One reservation covers all chunks, because only two are in flight at a time.
-  await node.reserveMemory(call, RESERVED_BYTES);
+  // One reservation covers all chunks. The range may grow while the stream waits for it.
+  for (let reservedBytes = 0; ;) {
+    const missingBytes = streamBytes(node.machine.mvcc, request) - reservedBytes;
+    const wait = node.reserveMemory(call, missingBytes);
+    if (!wait) break;
+    await wait;
+    reservedBytes += missingBytes;
+  }
   const pinnedReads = node.holdReads();
   const blockingDeadlineMs = node.clock.monotonicMs() + MAX_BLOCKING_STREAM_MS;
   const send = async (message: StreamedRange): Promise<void> => {

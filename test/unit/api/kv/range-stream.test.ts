@@ -29,7 +29,7 @@ function filledMachine(): TestMachine {
   return member;
 }
 
-function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins): Node {
+function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins, reservations: number[] = []): Node {
   const holdReads = () => ({
     release: pins.pin(),
     isBlockingOthers: () => pins.hasWaiters,
@@ -41,7 +41,7 @@ function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins): Node {
     stats: new NodeStats(),
     holdReads,
     read: (work: Fetching<unknown>) => member.run(work),
-    reserveMemory: () => undefined,
+    reserveMemory: (_, bytes) => void reservations.push(bytes),
   };
   return { ...components, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
 }
@@ -131,4 +131,18 @@ test("a change to another role does not fail a stream", async () => {
   });
   expect(await stream.readAll()).toBe("ok");
   expect(stream.keys).toEqual(KEYS);
+});
+
+test.each([
+  ["one small key", { key: bytes("small"), rangeEnd: bytes("") }, 0, 4096],
+  ["a count", { countOnly: true }, 0, 0],
+  ["a page of one large key", { limit: 1n }, 800_000, 810_000],
+  ["many chunks", {}, 4 * 2 ** 20, 4 * 2 ** 20],
+])("a stream of %s reserves what its chunks need", async (_, init, min, max) => {
+  const [member, reservations] = [filledMachine(), []];
+  member.put("small", "value");
+  const node = fakeNode(member, new ManualClock(), new Pins(), reservations);
+  const request = create(RangeRequestSchema, { key: bytes("k"), rangeEnd: bytes("l"), serializable: true, ...init });
+  await rangeStream(node, new Access({ node, tokens: { kind: "none" } }), { requests: [request], send: () => true });
+  expect(reservations).toEqual([expect.toSatisfy((bytes) => bytes >= min && bytes <= max)]);
 });
