@@ -26,7 +26,7 @@ const METADATA_PREFIX = "grpc-metadata-";
 const origins = new WeakMap<Socket, CallOrigin>();
 
 /**
- * The number of copies of a response that the gateway keeps in memory: the JSON string and its bytes. Memory for the
+ * The number of copies of a response that the gateway keeps in memory: the strings of its JSON and the bytes. Memory for the
  * key-value records and for the protobuf encoding is reserved separately.
  */
 export const JSON_COPIES = 2;

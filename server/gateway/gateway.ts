@@ -181,7 +181,7 @@ export class Gateway {
     const exchange: JsonExchange = {
       call,
       requests: this.#splitRequests(connection.texts, socket, call),
-      send: (line) => connection.send(line.trimEnd()),
+      send: (line) => connection.send(typeof line === "string" ? line.trimEnd() : line.subarray(0, -1)),
       drained: () => connection.drained(),
     };
     try {

@@ -3,6 +3,7 @@ import { scanMessage } from "../proto/message-scan.ts";
 import type { BoundMethod } from "../rpc/service.ts";
 import { requestWork } from "../scheduling/request-work.ts";
 import { Code, RpcError } from "../rpc/status.ts";
+import type { Json } from "./json-bytes.ts";
 import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import { JsonThread, type JsonJobContext } from "./json-thread.ts";
 
@@ -16,7 +17,7 @@ const MAX_INLINE_LENGTH = 16 * 1024;
  * microseconds.
  */
 const MAX_INLINE_OBJECTS = 512;
-/** The maximum protobuf size of a response. Its JSON is a third longer, and must still fit in a V8 string. */
+/** The maximum protobuf size of a response. Its JSON is a third longer, and must still fit in a client's string. */
 const MAX_JSON_RESPONSE_BYTES = 384 * 1024 * 1024;
 /**
  * Main-thread conversions of at least this length wait in the shared work queue, because many connections may need a
@@ -54,11 +55,7 @@ export async function decodeRequest(
  * Converts a response to JSON by first encoding it as protobuf, because some responses exist only as bytes. The caller
  * may modify the response as soon as this function returns.
  */
-export function responseToJson(
-  method: BoundMethod,
-  response: unknown,
-  context?: JsonJobContext,
-): string | Promise<string> {
+export function responseToJson(method: BoundMethod, response: unknown, context?: JsonJobContext): Json | Promise<Json> {
   return encodedResponseToJson(method, method.encode(response), context);
 }
 
@@ -67,11 +64,10 @@ export function encodedResponseToJson(
   { output }: BoundMethod,
   bytes: Uint8Array,
   context?: JsonJobContext,
-): string | Promise<string> {
+): Json | Promise<Json> {
   if (bytes.length > MAX_INLINE_LENGTH) return toJsonInWorker(output.typeName, bytes, context);
-  return bytes.length < MIN_QUEUED_LENGTH
-    ? protobufToJson(output, bytes)
-    : requestWork.next().then(() => protobufToJson(output, bytes));
+  const convert = (): string => JSON.stringify(protobufToJson(output, bytes));
+  return bytes.length < MIN_QUEUED_LENGTH ? convert() : requestWork.next().then(convert);
 }
 
 function parse(input: BoundMethod["input"], text: string): Uint8Array {
@@ -85,10 +81,10 @@ function parse(input: BoundMethod["input"], text: string): Uint8Array {
 async function parseInWorker(typeName: string, text: string, context?: JsonJobContext): Promise<Uint8Array> {
   const result = await thread.convert({ typeName, content: text }, context);
   if ("failure" in result) throw invalidArgument(result.failure);
-  return result.content as Uint8Array;
+  return result.content;
 }
 
-async function toJsonInWorker(typeName: string, content: Uint8Array, context?: JsonJobContext): Promise<string> {
+async function toJsonInWorker(typeName: string, content: Uint8Array, context?: JsonJobContext): Promise<Json> {
   if (content.length > MAX_JSON_RESPONSE_BYTES)
     throw new RpcError(
       Code.RESOURCE_EXHAUSTED,
@@ -96,7 +92,7 @@ async function toJsonInWorker(typeName: string, content: Uint8Array, context?: J
     );
   const result = await thread.convert({ typeName, content }, context);
   if ("failure" in result) throw new Error(result.failure);
-  return result.content as string;
+  return result.content;
 }
 
 function invalidArgument(message: string, cause?: unknown): RpcError {

@@ -11,6 +11,7 @@ import { INTERNAL_ERROR_STATUS, Code, RpcError, type Status } from "../rpc/statu
 import type { GatewayCall } from "./gateway-call.ts";
 import { nextIteration } from "../ports/pause.ts";
 import { ResponseLines } from "./response-lines.ts";
+import type { Json } from "./json-bytes.ts";
 import { decodeRequest, encodedResponseToJson } from "./json-codec.ts";
 import { statusJson } from "./status-json.ts";
 
@@ -30,7 +31,7 @@ export interface JsonExchange {
   /** The client's JSON values, one per string. */
   readonly requests: AsyncIterable<string>;
   /** Queues one line. Returns false if the caller should wait for `drained`. */
-  readonly send: (line: string) => boolean;
+  readonly send: (line: Json) => boolean;
   readonly drained: () => Promise<void>;
 }
 
@@ -49,7 +50,7 @@ type StreamMethod = Extract<BoundMethod, { readonly kind: "server_streaming" | "
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;
 
 /** Runs a unary call and returns its response as JSON. Rejects with an RpcError. */
-export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<string> {
+export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<Json> {
   return runCall(method, exchange.call, options, async (record) => {
     const { call } = exchange;
     const { memory } = call;
@@ -65,7 +66,6 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     requireOpen(memory);
     const bytes = method.encode(response);
     [record.response, record.responseBytes] = [response, bytes.length];
-    // The protobuf stays in memory until it is converted.
     memory.onEncoded(method, bytes.length * (memory.copies + 1));
     record.finish(bytes.length);
     return encodedResponseToJson(method, bytes, call);
@@ -76,7 +76,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
 export function callStream(method: StreamMethod, exchange: JsonExchange, options: JsonCallOptions): Promise<void> {
   return runCall(method, exchange.call, options, async (record) => {
     const { call } = exchange;
-    const send = (line: string): boolean => {
+    const send = (line: Json): boolean => {
       record.responseBytes += line.length;
       options.onStreamed?.(record);
       return exchange.send(line);

@@ -11,7 +11,7 @@ const MAX_DEPTH = 1000;
  * Converts JSON to a protobuf-encoded message. An empty string yields an empty message. Unknown fields are ignored, as
  * in etcd.
  */
-export function jsonToProtobuf(type: DescMessage, text: string): Uint8Array {
+export function jsonToProtobuf(type: DescMessage, text: string): Uint8Array<ArrayBuffer> {
   if (text === "") return toBinary(type, create(type));
   const json = parseWithExactIntegers(text);
   checkMessage(type, json);
@@ -21,10 +21,8 @@ export function jsonToProtobuf(type: DescMessage, text: string): Uint8Array {
 /**
  * Converts a protobuf-encoded message to JSON. It uses the field names of the .proto files and omits default values.
  */
-export function protobufToJson(type: DescMessage, bytes: Uint8Array): string {
-  return JSON.stringify(
-    toJson(type, fromBinary(type, bytes, { recursionLimit: MAX_DEPTH }), { useProtoFieldName: true }),
-  );
+export function protobufToJson(type: DescMessage, bytes: Uint8Array): JsonValue {
+  return toJson(type, fromBinary(type, bytes, { recursionLimit: MAX_DEPTH }), { useProtoFieldName: true });
 }
 
 /**

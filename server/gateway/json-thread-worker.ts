@@ -5,6 +5,7 @@ import { messageOf } from "../base/message-of.ts";
 import { file_rpc } from "../proto/gen/rpc_pb.js";
 import { file_v3election } from "../proto/gen/v3election_pb.js";
 import { file_v3lock } from "../proto/gen/v3lock_pb.js";
+import { jsonBytes } from "./json-bytes.ts";
 import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import type { JsonJob, JsonResult } from "./json-thread.ts";
 
@@ -12,14 +13,28 @@ const port = must(parentPort ?? undefined, "this file is run as a worker");
 /** The message types of all methods that the gateway serves. */
 const types = createRegistry(file_rpc, file_v3lock, file_v3election);
 
+/**
+ * The thread collects its garbage after converting this much. A conversion leaves several copies of its message, and
+ * neither the member's budgets nor its collections near the memory limit reach this heap.
+ */
+const COLLECT_AFTER_BYTES = 2 * 1024 * 1024;
+let convertedBytes = 0;
+
 port.on("message", (job: JsonJob) => {
-  port.postMessage(run(job));
+  const result = run(job);
+  port.postMessage(result, "content" in result ? [result.content.buffer] : []);
+  convertedBytes += job.content.length;
+  if (convertedBytes < COLLECT_AFTER_BYTES) return;
+  convertedBytes = 0;
+  setImmediate(() => globalThis.gc?.());
 });
 
 function run({ typeName, content }: JsonJob): JsonResult {
   const type = must(types.getMessage(typeName), `the message type ${typeName} is registered`);
   try {
-    return { content: typeof content === "string" ? jsonToProtobuf(type, content) : protobufToJson(type, content) };
+    return {
+      content: typeof content === "string" ? jsonToProtobuf(type, content) : jsonBytes(protobufToJson(type, content)),
+    };
   } catch (error) {
     return { failure: messageOf(error) };
   }

@@ -11,8 +11,8 @@ export interface JsonJob {
   readonly content: string | Uint8Array;
 }
 
-/** The converted message, or the reason why the conversion failed. */
-export type JsonResult = { readonly content: string | Uint8Array } | { readonly failure: string };
+/** The converted message, as protobuf or as JSON in UTF-8, or the reason why the conversion failed. */
+export type JsonResult = { readonly content: Uint8Array<ArrayBuffer> } | { readonly failure: string };
 
 /** The call that a job belongs to. */
 export interface JsonJobContext {

@@ -1,10 +1,13 @@
 import type { BoundMethod } from "../rpc/service.ts";
+import type { Json } from "./json-bytes.ts";
 import { responseToJson } from "./json-codec.ts";
 import type { JsonJobContext } from "./json-thread.ts";
 
+const [LINE_START, LINE_END] = ['{"result":', "}\n"];
+
 /** The destination of the lines. */
 interface LineSink {
-  readonly send: (line: string) => boolean;
+  readonly send: (line: Json) => boolean;
   readonly drained: () => Promise<void>;
 }
 
@@ -28,7 +31,7 @@ export class ResponseLines {
   /** Sends a response. Returns false if the caller should wait for `drained` before sending the next one. */
   send(message: unknown): boolean {
     const json = responseToJson(this.#method, message, this.#context);
-    if (typeof json === "string" && !this.#lastSend) return this.#sink.send(resultLine(json));
+    if (!(json instanceof Promise) && !this.#lastSend) return this.#sink.send(resultLine(json));
     const lastSend = this.#sendAfter(this.#lastSend, json);
     this.#lastSend = lastSend;
     // A failure is ignored here, because `drained` reports it.
@@ -46,12 +49,14 @@ export class ResponseLines {
     await this.#sink.drained();
   }
 
-  async #sendAfter(previousSend: Promise<void> | undefined, json: string | Promise<string>): Promise<void> {
+  async #sendAfter(previousSend: Promise<void> | undefined, json: Json | Promise<Json>): Promise<void> {
     const [text] = await Promise.all([json, previousSend]);
     this.#sink.send(resultLine(text));
   }
 }
 
-function resultLine(json: string): string {
-  return `{"result":${json}}\n`;
+function resultLine(json: Json): Json {
+  return typeof json === "string"
+    ? LINE_START + json + LINE_END
+    : Buffer.concat([Buffer.from(LINE_START), json, Buffer.from(LINE_END)]);
 }

@@ -110,7 +110,7 @@ export class FrameReader {
 }
 
 /** Encodes a final, unmasked frame, as a server sends it. */
-export function encodeFrame(opcode: Opcode, payload: Buffer): Buffer {
+export function encodeFrame(opcode: Opcode, payload: Uint8Array): Buffer {
   const { length } = payload;
   const header = Buffer.alloc(length < 126 ? 2 : length < 65_536 ? 4 : 10);
   header[0] = FIN | opcode;

@@ -13,7 +13,7 @@ export interface WebSocketConnection {
   /** The client's messages, each followed by a newline. */
   readonly texts: AsyncIterable<string>;
   /** Queues a message. Returns false if the caller should wait for `drained`. */
-  send(text: string): boolean;
+  send(text: string | Uint8Array): boolean;
   drained(): Promise<void>;
   /** Sends a close frame and closes the connection. */
   close(): void;
@@ -101,9 +101,9 @@ class Connection implements WebSocketConnection {
     if (head.length > 0) this.#onData(head);
   }
 
-  send(text: string): boolean {
+  send(text: string | Uint8Array): boolean {
     if (this.#isClosed || !this.#socket.writable) return true;
-    return this.#socket.write(encodeFrame(Opcode.Text, Buffer.from(text)));
+    return this.#socket.write(encodeFrame(Opcode.Text, typeof text === "string" ? Buffer.from(text) : text));
   }
 
   drained(): Promise<void> {

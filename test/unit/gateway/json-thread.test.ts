@@ -24,7 +24,7 @@ test("each concurrent job gets its own result", async () => {
   const valueLength = (result: (typeof results)[number]): number =>
     "failure" in result
       ? -1
-      : Buffer.from((JSON.parse(String(result.content)) as { value: string }).value, "base64").length;
+      : Buffer.from((JSON.parse(Buffer.from(result.content).toString()) as { value: string }).value, "base64").length;
   expect(results.map(valueLength)).toEqual(sizes);
 });
 

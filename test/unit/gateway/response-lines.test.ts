@@ -15,7 +15,7 @@ const findMethod = (name: string) => {
 test("keeps a stream's responses in order although large ones are converted in another thread", async () => {
   const lines: string[] = [];
   const responses = new ResponseLines(findMethod("Range"), {
-    send: (line) => lines.push(line) > 0,
+    send: (line) => lines.push(String(line)) > 0,
     drained: () => Promise.resolve(),
   });
   const send = (count: bigint, bytes: number): boolean =>
