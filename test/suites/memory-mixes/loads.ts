@@ -16,25 +16,41 @@ import { rawCall } from "../../support/network/greedy-host.ts";
 /** A client that reads at this rate must never be closed. */
 const SLOW_BYTES_PER_SECOND = 1_000_000;
 const MAX_RESUMED_REVISIONS = 800;
+const MAX_TXN_OPS = 128;
+/** A response takes this many times its size on its way through the JSON gateway. */
+const JSON_FACTOR = 4;
+const SMALL_KEYS = 15_000;
 const NAMES_THE_LIMIT = /larger than max \(\d+ vs\. \d+\)/;
 
 export const keyOf = (index: number): Buffer => Buffer.from(`key/${String(index).padStart(5, "0")}`);
 const ALL_KEYS = { key: Buffer.from("key/"), rangeEnd: Buffer.from("key0") };
+const ANOTHER_VALUE = { case: "value", value: Buffer.from("?") };
 const put = (value) => ({ request: { case: "requestPut", value } });
 const range = (value) => ({ request: { case: "requestRange", value } });
 const base64 = (fields) =>
-  Buffer.from(JSON.stringify(fields, (key, value) => (key ? fields[key].toString("base64") : value)));
+  Buffer.from(
+    JSON.stringify(fields, (key, value) => (Buffer.isBuffer(fields[key]) ? fields[key].toString("base64") : value)),
+  );
 
 /** The keys that the loads of a mix share, and the last revision that the bystander has seen. */
 export class Data {
   revision = 1n;
   readonly keys: number;
   readonly value: Buffer;
+  /** Whether one revision may exceed the limit of a response. Watchers then ask for fragments. */
+  readonly hasLargeRevisions: boolean;
   readonly #bodies = new Map<string, Uint8Array>();
 
-  constructor(keys: number, valueBytes: number) {
+  constructor({ keys, valueBytes, loads }) {
     this.keys = keys;
     this.value = randomBytes(valueBytes);
+    this.hasLargeRevisions = loads.some(({ kind }) => LOADS[kind].hasLargeRevisions);
+  }
+
+  /** Returns the revision from which a watcher resumes. */
+  resumedRevision(turn: number): bigint {
+    const back = BigInt((turn * 7919) % MAX_RESUMED_REVISIONS);
+    return this.revision > back ? this.revision - back : 1n;
   }
 
   /** Returns `count` neighboring keys, or fewer at the end. */
@@ -67,9 +83,9 @@ const update = (result, modRevision) => (key, value) => ({
 
 function watch({ prevKv = false, isResuming = false, bytesPerSecond = Infinity }) {
   return async ({ connection, data, turn, signal, onProgress }) => {
-    const back = BigInt((turn * 7919) % MAX_RESUMED_REVISIONS);
-    const startRevision = isResuming ? (data.revision > back ? data.revision - back : 1n) : 0n;
-    const request = { requestUnion: { case: "createRequest", value: { ...ALL_KEYS, prevKv, startRevision } } };
+    const startRevision = isResuming ? data.resumedRevision(turn) : 0n;
+    const value = { ...ALL_KEYS, prevKv, startRevision, fragment: data.hasLargeRevisions };
+    const request = { requestUnion: { case: "createRequest", value } };
     const endMs = isResuming ? performance.now() + 3000 : Infinity;
     for await (const response of connection.stream(Watch.method.watch, request, signal, bytesPerSecond)) {
       if (response?.compactRevision > 0n) return sleep(100);
@@ -80,9 +96,38 @@ function watch({ prevKv = false, isResuming = false, bytesPerSecond = Infinity }
   };
 }
 
+function jsonWatch({ isResuming }) {
+  return ({ connection, data, turn, signal, onProgress }) => {
+    const create_request = {
+      key: ALL_KEYS.key.toString("base64"),
+      range_end: ALL_KEYS.rangeEnd.toString("base64"),
+      prev_kv: true,
+      fragment: data.hasLargeRevisions,
+      start_revision: Number(isResuming ? data.resumedRevision(turn) : 0n),
+    };
+    return connection.post("/v3/watch", Buffer.from(JSON.stringify({ create_request })), { signal, onProgress });
+  };
+}
+
 function unlessTooLarge(bytes: number, memoryBytes: number) {
   return (error) =>
     bytes > memoryBytes / 8 && NAMES_THE_LIMIT.test(error.message) ? undefined : Promise.reject(error);
+}
+
+/** Puts that keep the values of `count` keys. Their transaction is small, and rewrites every value. */
+function rewrites(data, turn, count) {
+  const keys = Array.from({ length: Math.min(count, data.keys) }, (_, index) => keyOf((turn + index) % data.keys));
+  return keys.map((key) => put({ key, ignoreValue: true }));
+}
+
+/** Writes small keys under a new prefix, which a deletion or a revocation then removes in one revision. */
+async function putSmallKeys(connection, turn, lease = 0n) {
+  const prefix = `key/small/${turn}/`;
+  for (let first = 0; first < SMALL_KEYS; first += MAX_TXN_OPS) {
+    const keys = Array.from({ length: MAX_TXN_OPS }, (_, index) => Buffer.from(prefix + (first + index)));
+    await connection.call(KV.method.txn, { success: keys.map((key) => put({ key, lease })) });
+  }
+  return { key: Buffer.from(prefix), rangeEnd: Buffer.from(`${prefix}~`) };
 }
 
 /**
@@ -147,6 +192,41 @@ export const LOADS = {
       await connection.call(Lease.method.leaseRevoke, { ID });
     },
   },
+  "compares of all values": {
+    maxWorkers: 2,
+    run: ({ connection }) =>
+      connection.call(KV.method.txn, {
+        compare: [{ ...ALL_KEYS, result: Result.NOT_EQUAL, target: Target.VALUE, targetUnion: ANOTHER_VALUE }],
+        success: [put({ key: Buffer.from("other") })],
+      }),
+  },
+  rewrites: {
+    maxWorkers: 1,
+    hasLargeRevisions: true,
+    run: ({ connection, data, turn }) => connection.call(KV.method.txn, { success: rewrites(data, turn, MAX_TXN_OPS) }),
+  },
+  "nested rewrites": {
+    maxWorkers: 1,
+    hasLargeRevisions: true,
+    run({ connection, data, turn }) {
+      const puts = rewrites(data, turn, Math.min(4096, Math.ceil(100_000_000 / data.value.length)));
+      const branches = Map.groupBy(puts, (_, index) => index >> 6).values();
+      const success = [...branches].map((branch) => ({ request: { case: "requestTxn", value: { success: branch } } }));
+      return connection.call(KV.method.txn, { success });
+    },
+  },
+  "deletions of many keys": {
+    maxWorkers: 1,
+    run: async ({ connection, turn }) => connection.call(KV.method.deleteRange, await putSmallKeys(connection, turn)),
+  },
+  "revocations of many keys": {
+    maxWorkers: 1,
+    async run({ connection, turn }) {
+      const { ID } = await connection.call(Lease.method.leaseGrant, { TTL: 600n });
+      await putSmallKeys(connection, `leased/${turn}`, ID);
+      await connection.call(Lease.method.leaseRevoke, { ID });
+    },
+  },
   compactions: {
     maxWorkers: 1,
     async run({ connection, data }) {
@@ -158,6 +238,10 @@ export const LOADS = {
     },
   },
   gets: { run: repeated("get", KV.method.range, (key) => ({ key })) },
+  "gets that grow the cache": {
+    maxWorkers: 8,
+    run: ({ connection, data, turn }) => connection.call(KV.method.range, { key: keyOf((turn * 7919) % data.keys) }),
+  },
   "lists of five keys": {
     maxWorkers: 100,
     run: ({ connection, data, turn }) => connection.call(KV.method.range, data.span(turn, 5)),
@@ -179,6 +263,7 @@ export const LOADS = {
       connection.call(KV.method.txn, { success: [range(data.span(turn, 2)), range(data.span(turn + 2, 1))] }),
   },
   "streamed ranges": { maxWorkers: 8, run: ({ connection }) => connection.call(KV.method.rangeStream, ALL_KEYS) },
+  "streamed keys": { run: repeated("streamed", KV.method.rangeStream, (key) => ({ key })) },
   snapshots: { maxWorkers: 2, run: ({ connection }) => connection.call(Maintenance.method.snapshot, {}) },
   "JSON puts": {
     maxWorkers: 100,
@@ -192,6 +277,25 @@ export const LOADS = {
     maxWorkers: 100,
     run: ({ connection, data, turn }) => connection.post("/v3/kv/range", base64({ key: keyOf(turn % data.keys) })),
   },
+  "JSON puts with previous values": {
+    maxWorkers: 100,
+    run: ({ connection, data, turn }) =>
+      connection.post(
+        "/v3/kv/put",
+        data.body("json swap", turn, (key) => base64({ key, value: data.value, prev_kv: true })),
+      ),
+  },
+  "JSON lists": {
+    maxWorkers: 16,
+    run({ connection, data, turn, memoryBytes }) {
+      const count = Math.ceil(((1 + (turn % 15)) * 1_000_000) / Math.max(data.value.length, 300));
+      const bytes = JSON_FACTOR * count * Math.max(data.value.length, 300);
+      return connection.post("/v3/kv/range", base64(data.span(0, count))).catch(unlessTooLarge(bytes, memoryBytes));
+    },
+  },
+  "JSON snapshots": { maxWorkers: 3, run: ({ connection }) => connection.post("/v3/maintenance/snapshot", base64({})) },
+  "JSON watchers": { maxWorkers: 30, run: jsonWatch({ isResuming: false }) },
+  "resuming JSON watchers": { maxWorkers: 30, run: jsonWatch({ isResuming: true }) },
   watchers: { run: watch({}) },
   "watchers of previous values": { run: watch({ prevKv: true }) },
   "resuming watchers": { maxWorkers: 100, run: watch({ prevKv: true, isResuming: true }) },

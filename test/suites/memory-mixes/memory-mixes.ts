@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Option } from "commander";
 import { POLL_MS, STALL_POLLS } from "../../../server/memory/client-limits.ts";
-import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import {
   keepOption,
   parseNumber,
@@ -22,7 +22,8 @@ import { describeMix, drawMix, KNOWN_MIXES } from "./mixes.ts";
 const values = suiteCommand(
   "memory-mixes",
   `Runs three or four loads at a time against members under a real memory limit. No member may be killed or lose its
-leadership, no client that reads may be closed or fail, and a bystander must keep its lease. It runs the mixes that once failed,
+leadership, no client that reads may be closed or fail, and a bystander must keep its lease. After each mix, the members are killed,
+and must start again with the same limit and the same data. It runs the mixes that once failed,
 and then seeded ones. An election or a timeout during which the disk has stalled is reported, but does not count. Needs root and cgroup v1.`,
 )
   .option("--mixes <n>", "the number of seeded mixes", parseNumber, 6)
@@ -56,7 +57,7 @@ async function runMix(mix) {
   const connect = (member, host) =>
     stack.adopt(new Connection(member.clientUrl, `127.0.0.${host}`), (it) => it.close());
   const leader = await cluster.leader();
-  const data = new Data(mix.keys, mix.valueBytes);
+  const data = new Data(mix);
   const bystander = connect(leader, 2);
   await fill(bystander, data);
   const { raftTerm } = await leader.client.status();
@@ -103,8 +104,13 @@ async function runMix(mix) {
   await Promise.race([standingBy, deadline]);
 
   const figures = `peak ${Math.round(peakBytes / 2 ** 20)} MiB; ${readers.map(({ kind, progress }) => `${progress()} ${kind}`).join(", ")}`;
+  // A process's connections close before its exit is reported.
+  await Promise.all(cluster.members.map(({ client }) => client.status().catch(() => sleep(1000))));
   const killed = cluster.members.filter(({ isRunning }) => !isRunning);
-  if (killed.length > 0) return { figures, faults: killed.map(({ name, exit }) => `${name} ended with ${exit}`) };
+  if (killed.length > 0) {
+    const exits = killed.map(({ name, exit }) => `${name} ended with ${exit}`);
+    return { figures, faults: [...exits, ...(await restartFaults(cluster))] };
+  }
   if ((await leader.client.status()).raftTerm !== raftTerm) onFault("the leader")(new Error("there was an election"));
   const texts = [...faults].map(([text, count]) => `${count} × ${text}`);
   // Three members can write more than their one disk takes. A leader then hands over, and writes time out.
@@ -112,8 +118,35 @@ async function runMix(mix) {
   const ofDisk = texts.filter((text) => hasDiskStalled && /there was an election|request timed out/.test(text));
   return {
     figures: ofDisk.length > 0 ? `${figures}; the disk stalled, which explains ${ofDisk.join(", ")}` : figures,
-    faults: texts.filter((text) => !ofDisk.includes(text)).slice(0, 8),
+    faults: [
+      ...texts.filter((text) => !ofDisk.includes(text)).slice(0, 8),
+      ...(await restartFaults(cluster, await hashOf(leader))),
+    ],
   };
+}
+
+/** Kills and starts the members. Each must serve again, and have the data that `expected` describes. */
+async function restartFaults(cluster, expected?) {
+  await Promise.all(cluster.members.map((member) => member.kill()));
+  try {
+    await cluster.start();
+    await cluster.leader();
+    const faults = [];
+    for (const member of cluster.members) {
+      await member.client.range({ key: keyOf(0), countOnly: true }, DRAIN_MS);
+      const { hash } = await hashOf(member, expected?.revision);
+      if (expected && hash !== expected.hash) faults.push(`${member.name} has other data after its restart`);
+    }
+    return faults;
+  } catch (error) {
+    return [`after a restart: ${error.message.split("\n")[0]}`];
+  }
+}
+
+/** Returns the hash of the history up to a revision, or up to a new one, which no compaction has cached. */
+async function hashOf({ client }, at?: bigint) {
+  const revision = at ?? (await client.call(KV.method.put, { key: Buffer.from("other") }, DRAIN_MS)).header.revision;
+  return { revision, hash: (await client.call(Maintenance.method.hashKV, { revision }, DRAIN_MS)).hash };
 }
 
 async function startMembers(stack, { mebibytes, size, isTls, threads }) {

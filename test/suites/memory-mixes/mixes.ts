@@ -37,6 +37,32 @@ export const KNOWN_MIXES = {
       { kind: "streamed ranges", workers: 8, connections: 1, host: 2 },
     ],
   },
+  "large-compare": {
+    ...ONE_MEMBER,
+    mebibytes: 256,
+    keys: 250,
+    loads: [{ kind: "compares of all values", workers: 1, connections: 1, host: 2 }],
+  },
+  "kept-values": {
+    ...ONE_MEMBER,
+    mebibytes: 256,
+    keys: 250,
+    loads: [
+      { kind: "rewrites", workers: 1, connections: 1, host: 2 },
+      { kind: "watchers of previous values", workers: 2, connections: 2, host: 2 },
+    ],
+  },
+  "json-gateway": {
+    ...ONE_MEMBER,
+    mebibytes: 256,
+    keys: 40,
+    loads: [
+      { kind: "resuming JSON watchers", workers: 20, connections: 20, host: 2 },
+      { kind: "JSON puts with previous values", workers: 20, connections: 20, host: 2 },
+      { kind: "JSON lists", workers: 16, connections: 16, host: 2 },
+      { kind: "JSON snapshots", workers: 3, connections: 3, host: 2 },
+    ],
+  },
 };
 
 export function drawMix(seed: number) {
@@ -49,9 +75,9 @@ export function drawMix(seed: number) {
     const workers = Math.min(pick([8, 30, 100, 300]), LOADS[kind].maxWorkers ?? Infinity);
     return { kind, workers, connections: Math.min(pick([1, 4, 100]), workers), host: pick([2, 2, 3, 4]) };
   });
-  const keys = Math.min(Math.ceil((pick([20, 60]) * MEGABYTE) / valueBytes), 10_000);
-  const [mebibytes, size, isTls, threads] = [pick([256, 1024]), pick([1, 3]), pick([false, true]), pick([0, 2])];
-  return { mebibytes, size, isTls, threads, keys, valueBytes, loads };
+  const keys = Math.min(Math.ceil((pick([20, 60, 250]) * MEGABYTE) / valueBytes), 10_000);
+  const [mebibytes, isTls, threads] = [pick([256, 1024]), pick([false, true]), pick([0, 2])];
+  return { mebibytes, size: seed % 3 === 0 ? 3 : 1, isTls, threads, keys, valueBytes, loads };
 }
 
 export function describeMix({ mebibytes, size, isTls, threads, keys, valueBytes, loads }): string {

@@ -11,6 +11,7 @@ import { rawCall } from "../network/greedy-host.ts";
 const MAX_DECODED_BYTES = 1024;
 /** Go's client widens its windows to this size on a fast link. */
 const WINDOW_BYTES = 16 * 1024 * 1024;
+const FAILURE_MARKS = ['{"error":', '"cancel_reason":'];
 
 /** One HTTP/2 connection from a loopback address. It never retries or reconnects, so it sees every failure. */
 export class Connection {
@@ -49,14 +50,22 @@ export class Connection {
     return this.#exchange(method, {}, start, bytesPerSecond, signal);
   }
 
-  async post(path: string, body: Buffer): Promise<void> {
+  /** Makes a call through the JSON gateway. With `signal`, it is a stream that stays open until then. */
+  async post(path: string, body: Buffer, { signal, onProgress } = {}): Promise<void> {
     const stream = this.#session.request({ ":method": "POST", ":path": path, "content-length": body.length });
     const closed = once(stream.end(body), "close");
+    const cancel = () => stream.close(8);
+    signal?.addEventListener("abort", cancel);
     let [status, text] = [0, ""];
     stream.on("response", (headers) => (status = headers[":status"]));
-    stream.on("data", (chunk) => (text += status === 200 ? "" : String(chunk)));
-    await closed;
-    if (status !== 200 || stream.rstCode !== 0) throw new Error(`HTTP ${status}, reset ${stream.rstCode}: ${text}`);
+    stream.on("data", (chunk) => {
+      // A stream reports its failure in a line of its own, after the status 200.
+      if (status !== 200 || FAILURE_MARKS.some((mark) => chunk.includes(mark))) text += String(chunk).slice(-500);
+      else onProgress?.();
+    });
+    await closed.finally(() => signal?.removeEventListener("abort", cancel));
+    if (text !== "" || (!signal?.aborted && (status !== 200 || stream.rstCode !== 0)))
+      throw new Error(`HTTP ${status}, reset ${stream.rstCode}: ${text}`);
   }
 
   close(): void {
