@@ -6,6 +6,7 @@ import type { Node } from "../node/node.ts";
 import type { Command } from "../replica/command.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
 import { PutRequestSchema, TxnRequestSchema } from "../proto/gen/rpc_pb.js";
+import { changeCountOf } from "../rpc/call-audit.ts";
 import type { CallContext } from "../rpc/service.ts";
 import type { Access } from "./access.ts";
 import { finalizeResponse } from "./header.ts";
@@ -52,7 +53,7 @@ export async function writeAs<T extends ResponseMessage>(
     return finalized instanceof Promise ? await finalized : finalized;
   } catch (error) {
     // A canceled call has no client left to tell.
-    if (!(error instanceof DomainError) || error.fault === "canceled" || outcome.changes.length === 0) throw error;
+    if (!(error instanceof DomainError) || error.fault === "canceled" || changeCountOf(outcome) === 0) throw error;
     const applied = `(the write was applied, at revision ${String(outcome.revision)})`;
     throw new DomainError(error.fault, { cause: error, detail: `${error.detail ?? ""} ${applied}`.trimStart() });
   }

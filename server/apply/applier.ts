@@ -4,6 +4,7 @@ import type { Slices } from "../base/slices.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { KeyChange } from "../mvcc/events.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
+import type { PiecedChanges } from "../mvcc/pieced-changes.ts";
 import type { Operation } from "./operation.ts";
 import type { ApplyEvent, ResponseMessage } from "./outcome.ts";
 
@@ -11,6 +12,7 @@ import type { ApplyEvent, ResponseMessage } from "./outcome.ts";
 export interface ApplyResult {
   readonly response: Deferred<ResponseMessage> | undefined;
   readonly changes: readonly KeyChange[];
+  readonly piecedChanges?: PiecedChanges | undefined;
   readonly applyEvents: readonly ApplyEvent[];
   /** Set if the operation takes effect but its client still gets an error. */
   readonly fault: Fault | undefined;

@@ -2,7 +2,7 @@ import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { ExplainedError } from "../base/explained-error.ts";
 import type { Lessor } from "../lease/lessor.ts";
-import { deletionBytes, MAX_INDEX_SHARE, MIN_DELETION_BYTES, MIN_LIVE_KEY_BYTES } from "../memory/limits.ts";
+import { MAX_INDEX_SHARE, MIN_LIVE_KEY_BYTES } from "../memory/limits.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 
 /**
@@ -10,15 +10,6 @@ import type { Mvcc } from "../mvcc/mvcc.ts";
  * use only half of the memory. Overestimating them makes startup fail before the heap is full.
  */
 const LEASE_MEMORY_FACTOR_AT_LOAD = 1.5;
-/** The value cache may always use at least this fraction of its configured size, however large the index is. */
-const MIN_CACHE_SHARE = 1 / 8;
-/**
- * The fraction of the unused data memory that one request may use to delete keys. The rest is a safety margin, because
- * the previous deletion's garbage may not have been collected yet.
- */
-const DELETION_SHARE = 1 / 2;
-/** The fraction of `deletionBudgetBytes` that unflushed rows in the write buffer may use before a flush is forced. */
-const WRITE_BUFFER_SHARE = 1 / 4;
 
 interface IndexMemoryComponents {
   readonly mvcc: Mvcc;
@@ -27,12 +18,8 @@ interface IndexMemoryComponents {
 }
 
 /**
- * Tracks how much of a member's data memory is in use, and derives limits from that. The data memory (`dataBytes`) is
- * the part of the member's memory that the following share:
- *
- * - The key index and the leases. When they reach `limitBytes`, the member raises a NOSPACE alarm.
- * - The value cache, which shrinks as the index grows.
- * - Deletions, which need temporary memory for each key until they are flushed to the store.
+ * Tracks the memory of the key index and the leases. When they reach `limitBytes`, which is half of the memory for data,
+ * the member raises a NOSPACE alarm.
  *
  * Every value is computed in O(1). The values differ between members, so they must never affect what a log entry
  * changes.
@@ -52,43 +39,15 @@ export class IndexMemory {
 
   /**
    * The estimated memory of the key index and the leases. It includes headroom for deleting keys: each live key counts
-   * as at least `MIN_LIVE_KEY_BYTES`, and the memory for revoking leases with many keys is added.
+   * as at least `MIN_LIVE_KEY_BYTES`.
    */
   get usedBytes(): number {
     const { mvcc, lessor } = this.#components;
-    const indexBytes = Math.max(mvcc.index.bytes, mvcc.keyCount * MIN_LIVE_KEY_BYTES);
-    const { bytes, reservedKeys, meanKeyLength } = lessor.memory;
-    return indexBytes + bytes + deletionBytes(reservedKeys, meanKeyLength);
+    return Math.max(mvcc.index.bytes, mvcc.keyCount * MIN_LIVE_KEY_BYTES) + lessor.memory.bytes;
   }
 
   get isFull(): boolean {
     return this.usedBytes >= this.limitBytes;
-  }
-
-  /**
-   * The fraction of its configured size that the value cache may use. It starts to shrink when `usedBytes` reaches half
-   * of `limitBytes`.
-   */
-  get cacheShare(): number {
-    return Math.max(MIN_CACHE_SHARE, Math.min(1, 2 * (1 - this.usedBytes / this.limitBytes)));
-  }
-
-  /**
-   * The maximum memory that one request may use to delete keys. That memory is in use until the deletions are flushed.
-   */
-  get deletionBudgetBytes(): number {
-    const { mvcc, lessor } = this.#components;
-    const unusedBytes = this.#dataBytes - mvcc.index.bytes - lessor.memory.bytes - mvcc.cacheBytes;
-    return Math.max(MIN_DELETION_BYTES, unusedBytes * DELETION_SHARE);
-  }
-
-  /**
-   * Whether the write buffer must be flushed before the next entry is applied. Without the flush, several large
-   * deletions that each fit in memory could exhaust it together.
-   */
-  get needsFlush(): boolean {
-    const unflushedBytes = deletionBytes(this.#components.buffer.activeRows, 0);
-    return unflushedBytes > MIN_DELETION_BYTES && unflushedBytes > this.deletionBudgetBytes * WRITE_BUFFER_SHARE;
   }
 
   /**

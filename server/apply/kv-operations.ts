@@ -1,3 +1,4 @@
+import { create } from "@bufbuild/protobuf";
 import { must } from "../base/assert.ts";
 import { copyIfView } from "../base/slab.ts";
 import { byteString } from "../base/byte-string.ts";
@@ -11,12 +12,13 @@ import type {
   PutResponse,
   ResponseHeader,
 } from "../proto/gen/rpc_pb.js";
+import { RangeRequestSchema } from "../proto/gen/rpc_pb.js";
 import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import { TINY_BYTES } from "../memory/client-limits.ts";
 import { fetchRecords, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
 import { keyRange } from "../mvcc/key-range.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
-import type { RangeView } from "../mvcc/range-plan.ts";
+import { planRange, type RangeView } from "../mvcc/range-plan.ts";
 import { decodeRecord, recordValue } from "../mvcc/record-codec.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
@@ -93,27 +95,29 @@ export function* deleteRange(
   request: DeleteRangeRequest,
   pace: Pace,
 ): Slices<Deferred<DeleteRangeResponse>> {
-  const changesBefore = txn.changes.length;
-  const deleted = yield* txn.deleteRange(keyRange(request.key, request.rangeEnd), pace, request.prevKv);
+  const changesBefore = txn.changeCount;
+  const viewBefore = request.prevKv ? txn.viewForResponse() : undefined;
+  yield* txn.deleteRange(keyRange(request.key, request.rangeEnd), pace);
   const header = revisionHeader(txn.currentRevision);
-  if (deleted.length === 0) {
-    return resolvedDeferred(deletionResponse(header, BigInt(txn.changes.length - changesBefore)));
-  }
-  return { make: () => deletionResponseWithPrevious(header, records, deleted) };
+  const deleted = txn.changeCount - changesBefore;
+  if (!viewBefore || deleted === 0) return resolvedDeferred(deletionResponse(header, BigInt(deleted)));
+  return { make: () => deletionResponseWithPrevious(header, records, viewBefore(), request) };
 }
 
 function* deletionResponseWithPrevious(
   header: ResponseHeader,
   records: RecordCache,
-  deleted: readonly KeyVersion[],
+  viewBefore: RangeView,
+  { key, rangeEnd }: DeleteRangeRequest,
 ): Fetching<DeleteRangeResponse> {
-  const bytes = recordBytes(deleted);
+  const { neededVersions } = yield* planRange(viewBefore, create(RangeRequestSchema, { key, rangeEnd }));
+  const bytes = recordBytes(neededVersions);
   if (bytes > TINY_BYTES) yield bytes;
-  return new DeleteWireResponse(header, yield* fetchRecords(records, deleted));
+  return new DeleteWireResponse(header, yield* fetchRecords(records, neededVersions));
 }
 
 /** Returns the current version of a key, or undefined if the key does not exist. */
-export function liveVersion({ index }: RangeView, key: Uint8Array): KeyVersion | undefined {
+export function liveVersion({ index }: Pick<RangeView, "index">, key: Uint8Array): KeyVersion | undefined {
   const history = index.get(byteString(key));
   return history?.isAlive ? history.newest() : undefined;
 }

@@ -32,6 +32,7 @@ import type {
 } from "../proto/gen/rpc_pb.js";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { KeyChange } from "../mvcc/events.ts";
+import type { PiecedChanges } from "../mvcc/pieced-changes.ts";
 import type { MembershipEvent } from "../cluster/membership-event.ts";
 
 /** The possible responses to a request in the log. Their headers carry only the revision. */
@@ -104,8 +105,10 @@ export interface Outcome {
    */
   readonly response: Deferred<ResponseMessage> | undefined;
   readonly fault: Fault | undefined;
-  /** The key changes in order, all at one revision. Empty if no key changed. */
+  /** The key changes in order, all at one revision. Empty if no key changed, or if `piecedChanges` is set. */
   readonly changes: readonly KeyChange[];
+  /** Set if the changes were too large to keep in memory. */
+  readonly piecedChanges?: PiecedChanges | undefined;
   /** The store's revision after this entry. */
   readonly revision: Revision;
   readonly applyEvents: readonly ApplyEvent[];

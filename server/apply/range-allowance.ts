@@ -10,15 +10,10 @@ const MAX_BYTES = 1024 * 1024 * 1024;
 
 /**
  * Limits how much data the ranges of one transaction may read. Without a limit, a request of a few kilobytes could read
- * all keys thousands of times, and every member would run out of memory evaluating it. The limit affects only the
- * response, never the transaction's changes, because not every member builds a response.
+ * all keys thousands of times. The limit affects only the response, never the transaction's changes.
  */
 export class RangeAllowance {
   #remainingBytes = MAX_BYTES;
-
-  get isUsedUp(): boolean {
-    return this.#remainingBytes < 0;
-  }
 
   spend({ neededVersions }: RangePlan): void {
     this.#remainingBytes -= recordBytes(neededVersions);
@@ -26,7 +21,7 @@ export class RangeAllowance {
 
   /** Throws response-too-large if the limit has been exceeded. Call it before building a response from ranges. */
   check(): void {
-    if (!this.isUsedUp) return;
+    if (this.#remainingBytes >= 0) return;
     const detail =
       `(${String(MAX_BYTES - this.#remainingBytes)} vs. ${String(MAX_BYTES)}): the ranges of this transaction read at least that many bytes; ` +
       "read them in pages, outside of the transaction";

@@ -1,5 +1,5 @@
 import { unreachable } from "../base/assert.ts";
-import { compareByteStrings } from "../base/byte-string.ts";
+import { bytesOf, compareByteStrings } from "../base/byte-string.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { LeaseId } from "../base/ids.ts";
 import { keyUnits, Pace } from "../base/pace.ts";
@@ -122,7 +122,8 @@ function applySynchronously(
 
 /** Returns the result for a transaction whose changes have been evaluated but not yet written. */
 function writeResult(mvcc: Mvcc, txn: WriteTxn, response: Deferred<ResponseMessage>): ApplyResult {
-  return { response, changes: txn.changes, applyEvents: [], fault: undefined, write: () => mvcc.commit(txn) };
+  const { changes, piecedChanges } = txn;
+  return { response, changes, piecedChanges, applyEvents: [], fault: undefined, write: () => mvcc.commit(txn) };
 }
 
 function applyPut({ mvcc, lessor }: State, request: PutRequest): Evaluation {
@@ -185,13 +186,15 @@ function* revoke({ mvcc, lessor }: State, { ID: id }: LeaseRevokeRequest): Slice
   for (const key of yield* sortInSlices(lessor.attachedKeys(id), compareByteStrings, ({ length }) =>
     keyUnits(length),
   )) {
-    yield* txn.deleteRange({ from: key, to: `${key}\0`, isSingle: true }, pace);
+    if (txn.isFull) yield* txn.writePiece();
+    txn.deleteKey(bytesOf(key), key);
     if (pace.shouldYield(keyUnits(key.length))) yield;
   }
   const header = revisionHeader(txn.currentRevision);
   return {
     response: resolvedDeferred({ $typeName: "etcdserverpb.LeaseRevokeResponse", header }),
     changes: txn.changes,
+    piecedChanges: txn.piecedChanges,
     applyEvents: [{ kind: "lease-revoked", id }],
     fault: undefined,
     write: () => commitRevocation({ mvcc, lessor }, txn, id),

@@ -12,6 +12,7 @@ import { SizeAccounting } from "../backend/size-accounting.ts";
 import { uint64Bytes } from "../backend/uint64.ts";
 import type { StoreOperation } from "../backend/store.ts";
 import { WriteBuffer, type AppliedPosition } from "../backend/write-buffer.ts";
+import { stagedBytes } from "../memory/limits.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import { Mvcc } from "../mvcc/mvcc.ts";
 import type { MvccStats } from "../mvcc/mvcc-stats.ts";
@@ -46,8 +47,10 @@ export interface StateMachineOptions {
   readonly maxLearners: number;
   readonly minLeaseTtlSeconds: number;
   readonly valueCacheBytes: number;
-  /** The memory for the key index, the leases, the value cache and deletions; undefined means no limit. */
+  /** The memory for the key index and the leases; undefined means no limit. */
   readonly dataMemoryBytes?: number | undefined;
+  /** The memory for the changes of one entry, beyond which they are written in pieces; undefined means no limit. */
+  readonly pieceBytes?: number | undefined;
   readonly persistLeaseCheckpoints: boolean;
   readonly compatibility?: Compatibility | undefined;
   /**
@@ -76,6 +79,8 @@ export interface ApplyOptions {
  * An entry is applied in two phases. The first evaluates what it changes, and may yield, ask for stored values, or
  * fail. The second writes the changes, and cannot fail. No reader sees any of the changes until all are written. Rows
  * go to the write buffer. Values that only the response needs are fetched afterwards (`Outcome.response`).
+ *
+ * Changes that exceed `pieceBytes` are written in pieces while they are evaluated, and any failure after that is fatal.
  */
 export class StateMachine {
   readonly buffer = new WriteBuffer();
@@ -94,6 +99,7 @@ export class StateMachine {
   readonly compatibility: Compatibility;
   readonly quota: Quota;
   readonly #apply: Applier;
+  readonly #pieceBytes: number;
   #position: EntryPosition = { index: 0, term: 0 };
   /** The database size that the store has recorded; 0 if it has none. */
   #writtenDbSize = 0;
@@ -107,10 +113,10 @@ export class StateMachine {
       minTtlSeconds: options.minLeaseTtlSeconds,
       persistCheckpoints: options.persistLeaseCheckpoints,
     });
-    const { valueCacheBytes: cacheBytes, stats, compatibility = DEFAULT_COMPATIBILITY } = options;
+    const { valueCacheBytes: cacheBytes, pieceBytes, stats, compatibility = DEFAULT_COMPATIBILITY } = options;
+    this.#pieceBytes = pieceBytes ?? Infinity;
     this.compatibility = compatibility;
-    const cacheShare = (): number => this.indexMemory.cacheShare;
-    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, cacheShare, stats, compatibility });
+    this.mvcc = new Mvcc({ buffer, sizes, leases: this.lessor, cacheBytes, pieceBytes, stats, compatibility });
     this.indexMemory = new IndexMemory(this, options.dataMemoryBytes ?? Infinity);
     this.membership = new Membership(buffer, options.maxLearners);
     this.storageVersion = new StorageVersion(buffer, () => this.term, compatibility.release);
@@ -130,6 +136,15 @@ export class StateMachine {
     return this.#position.term;
   }
 
+  /**
+   * Whether the write buffer must be flushed before applying continues. It holds a piece, or as many rows of whole entries,
+   * which take far more memory than their bytes.
+   */
+  get needsFlush(): boolean {
+    const { mvcc, buffer } = this;
+    return mvcc.hasUnfinishedRevision ? buffer.hasActiveRecords : stagedBytes(buffer.activeRows, 0) >= this.#pieceBytes;
+  }
+
   /** Returns the loader that fills a new machine from a store's rows. Call it once, before the first entry. */
   loader(): StateLoader {
     assert(this.#position.index === 0, "only an empty machine is loaded");
@@ -141,7 +156,8 @@ export class StateMachine {
 
   /**
    * Applies one committed entry. An empty entry has no request and only advances the position. The caller must apply
-   * entries in order, once each, and one at a time, and pass the outcome's changes and revision to `watchHub.notify`.
+   * entries in order, once each, and one at a time, and pass the outcome to `watchHub`. It must check
+   * `needsFlush` at each pause, and after each entry.
    *
    * Throws an EntryFailure if a bug keeps the entry from being evaluated. Call `skipFailedEntry` if the members agree
    * to skip it.
@@ -153,14 +169,16 @@ export class StateMachine {
       const evaluation = request ? this.#apply(operationOf(request), contextOf(entry, request, options)) : EMPTY_RESULT;
       result = isEvaluated(evaluation) ? evaluation : yield* evaluation;
     } catch (error) {
+      if (this.mvcc.hasUnfinishedRevision) throw error;
       if (!(error instanceof DomainError)) throw new EntryFailure(error);
       result = { ...EMPTY_RESULT, fault: error.fault };
     }
-    const { write, response, changes, applyEvents, fault } = result;
+    const { write, response, changes, piecedChanges, applyEvents, fault } = result;
     const writeSlices = write?.();
     if (writeSlices) yield* writeSlices;
     this.#position = entry;
-    return { index: entry.index, revision: this.mvcc.currentRevision, response, changes, applyEvents, fault };
+    const revision = this.mvcc.currentRevision;
+    return { index: entry.index, revision, response, changes, piecedChanges, applyEvents, fault };
   }
 
   /** Applies a committed configuration change. The caller must pass the outcome's effective change to Raft. */

@@ -73,6 +73,7 @@ export function* executeTxn(
 ): Fetching<Deferred<TxnResponse>> {
   const parts: Deferred<ResponseOp>[] = [];
   for (const operation of branch(request, path.isSuccess)) {
+    if (txn.isFull) yield* txn.writePiece();
     const part = tryExecuteSimpleOp(txn, context, operation);
     parts.push(part ?? (yield* executeOp(txn, context, operation, path.nested.get(parts.length))));
     if (context.pace.shouldYield()) yield;
@@ -134,8 +135,8 @@ function tryExecuteSimpleOp(
   if (request.case === "requestDeleteRange") {
     const { key, rangeEnd, prevKv } = request.value;
     if (prevKv || rangeEnd.length > 0) return undefined;
-    const deleted = txn.deleteKey(key);
-    return responseCache.deletion(txn.currentRevision, deleted !== undefined);
+    const isDeleted = txn.deleteKey(key);
+    return responseCache.deletion(txn.currentRevision, isDeleted);
   }
   return undefined;
 }
@@ -148,9 +149,9 @@ function* executeOp(
 ): Fetching<Deferred<ResponseOp>> {
   switch (request.case) {
     case "requestRange":
-      return context.skipsRanges || context.allowance.isUsedUp
+      return context.skipsRanges
         ? resolvedDeferred(responseOp({ case: undefined }))
-        : yield* rangeOp(txn, context, request.value);
+        : rangeOp(txn, context, request.value);
     case "requestPut": {
       const response = put(txn, context, request.value, yield* valueOfPut(txn, context, request.value));
       return mapDeferred(response, (value) => responseOp({ case: "responsePut", value }));
@@ -169,20 +170,11 @@ function* executeOp(
   }
 }
 
-/**
- * Determines immediately which records a range returns, from the transaction's current state. The records are fetched
- * later, when the response is built.
- */
-function* rangeOp(
-  txn: WriteTxn,
-  { records, allowance }: TxnContext,
-  request: RangeRequest,
-): Fetching<Deferred<ResponseOp>> {
-  const plan = yield* planRange(txn, request);
-  allowance.spend(plan);
-  return mapDeferred({ make: () => buildRangeResponse(records, plan) }, (value) =>
-    responseOp({ case: "responseRange", value }),
-  );
+/** Notes the place of a range among the transaction's changes. It is planned and read when the response is built. */
+function rangeOp(txn: WriteTxn, context: TxnContext, request: RangeRequest): Deferred<ResponseOp> {
+  txn.countRange();
+  const view = txn.viewForResponse();
+  return { make: () => readRangeOp(view(), context, request) };
 }
 
 function checkRange(view: RangeView, request: RangeRequest): void {
@@ -200,8 +192,7 @@ function branch(txn: TxnRequest, isSuccess: boolean): readonly RequestOp[] {
 function* combineResponses(
   parts: readonly Deferred<ResponseOp>[],
   succeeded: boolean,
-  { pace, allowance }: TxnContext,
+  { pace }: TxnContext,
 ): Fetching<TxnResponse> {
-  allowance.check();
   return new TxnWireResponse(succeeded, yield* resolveAll(parts, pace));
 }

@@ -82,6 +82,8 @@ export const PRIVATE_ROWS = {
   divergedAt: ascii("divergedAt"),
   memoryAlarm: ascii("memoryAlarm"),
   terms: ascii("terms"),
+  /** The revision of which the store holds only some pieces. Its entry comes after the consistent index. */
+  unfinishedRevision: ascii("unfinishedRevision"),
 } as const;
 
 /** Returns the store key of a row in a bucket. */

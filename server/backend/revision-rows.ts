@@ -27,10 +27,6 @@ export class RevisionRows {
     return this.#bytes;
   }
 
-  get firstMainRevision(): Revision | undefined {
-    return this.#mainRevisions[0];
-  }
-
   append(revision: RevisionKey, record: Uint8Array): void {
     const { main, sub } = revision;
     const last = this.#mainRevisions.length - 1;
@@ -46,8 +42,8 @@ export class RevisionRows {
    * of row by row.
    */
   appendAll(rows: RevisionRows): void {
-    const [main, last] = [rows.firstMainRevision, this.#mainRevisions.at(-1)];
-    assert(main === undefined || last === undefined || last < main, "records are appended in revision order");
+    const [main, sub, last] = [rows.#mainRevisions[0], (rows.#packedSubRevisions[0] ?? 0) >>> 1, this.count - 1];
+    assert(main === undefined || last < 0 || this.#isBefore(last, main, sub), "records are appended in revision order");
     this.#mainRevisions = concatColumns(this.#mainRevisions, rows.#mainRevisions);
     this.#packedSubRevisions = concatColumns(this.#packedSubRevisions, rows.#packedSubRevisions);
     this.#records = concatColumns(this.#records, rows.#records);
@@ -67,9 +63,10 @@ export class RevisionRows {
     return true;
   }
 
-  /** Appends the rows starting at revision `main` to `into`, until it holds `limit` rows. */
-  collectFrom(main: Revision, limit: number, into: StoreRow[]): void {
-    for (let index = this.#lowerBound(main, 0); index < this.#mainRevisions.length && into.length < limit; index++) {
+  /** Appends the rows of the revisions from `first` to `last` to `into`, until it holds `limit` rows. */
+  collect(first: Revision, last: Revision, limit: number, into: StoreRow[]): void {
+    const end = this.#lowerBound(last + 1, 0);
+    for (let index = this.#lowerBound(first, 0); index < end && into.length < limit; index++) {
       const record = this.#records[index];
       if (record) into.push([this.#storeKey(index), record]);
     }

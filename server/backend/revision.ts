@@ -1,6 +1,7 @@
 import type { Revision } from "../base/ids.ts";
 import { Slab } from "../base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
+import type { StoreRange } from "./store.ts";
 import { readUint32, writeUint32 } from "../base/uint32.ts";
 
 /**
@@ -39,6 +40,16 @@ export function rowKey({ main, sub, isTombstone }: RevisionKey): Uint8Array {
   row[0] = KEY_PREFIX;
   writeRevision(row, 1, main, sub, isTombstone);
   return row;
+}
+
+/** Returns the range of the records of the revisions from `first` to `last`. */
+export function recordRange(first: Revision, last: Revision): StoreRange {
+  return { from: firstRowKey(first), to: firstRowKey(last + 1) };
+}
+
+/** Returns the store key at which a revision's records begin. */
+export function firstRowKey(main: Revision): Uint8Array {
+  return rowKey({ main, sub: 0, isTombstone: false });
 }
 
 function writeRevision(into: Uint8Array, position: number, main: Revision, sub: number, isTombstone: boolean): void {

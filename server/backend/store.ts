@@ -12,6 +12,11 @@ export interface StoreOperation {
    * changes it. The store then need not look it up.
    */
   readonly isStored?: boolean | undefined;
+  /**
+   * For the delete of a record, whether the batch leaves no record from this key on. The store then appends the records
+   * of those revisions like new ones.
+   */
+  readonly endsRecords?: boolean | undefined;
 }
 
 export type StoreRow = readonly [key: Uint8Array, value: Uint8Array];

@@ -78,7 +78,7 @@ export class WriteBuffer {
     this.#active.revisions.append(revision, record);
   }
 
-  /** Adds all records of a new revision at once. */
+  /** Adds all records of a new revision, or of a piece of it, at once. */
   putRevisions(rows: RevisionRows): void {
     this.#active.revisions.appendAll(rows);
   }
@@ -97,13 +97,11 @@ export class WriteBuffer {
     this.#active.otherBytes += storeKey.length;
   }
 
-  /**
-   * Returns up to `limit` buffered records in order, starting at the main revision `main`, as store keys and values.
-   */
-  revisionRowsFrom(main: Revision, limit = Infinity): readonly StoreRow[] {
+  /** Returns up to `limit` buffered records of the revisions from `first` to `last`, in order and as store rows. */
+  revisionRows(first: Revision, last = Infinity, limit = Infinity): readonly StoreRow[] {
     const rows: StoreRow[] = [];
-    this.#sealed?.revisions.collectFrom(main, limit, rows);
-    this.#active.revisions.collectFrom(main, limit, rows);
+    this.#sealed?.revisions.collect(first, last, limit, rows);
+    this.#active.revisions.collect(first, last, limit, rows);
     return rows;
   }
 
@@ -115,6 +113,11 @@ export class WriteBuffer {
   /** The number of rows that the next batch will hold. */
   get activeRows(): number {
     return this.#active.rows;
+  }
+
+  /** Whether the next batch will hold a record. */
+  get hasActiveRecords(): boolean {
+    return this.#active.revisions.count > 0;
   }
 
   /** Whether neither generation has rows to write. The applied log position may have advanced even so. */

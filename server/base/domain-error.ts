@@ -37,7 +37,6 @@ export type Fault =
   | "cluster-id-mismatch"
   | "request-too-large"
   | "response-too-large"
-  | "deletion-too-large"
   | "too-many-requests"
   | "root-user-not-exist"
   | "root-role-not-exist"

@@ -46,6 +46,7 @@ export async function checkedBatch(
       batch.push(operation);
     } else {
       others.set(byteString(key), operation);
+      if (operation.endsRecords === true) editor.endRecordsBefore(key);
       areRecordsInOrder &&= key[0] !== KEY_PREFIX;
     }
     if (++sliceRows < SLICE_ROWS && sliceBytes < SLICE_BYTES) continue;

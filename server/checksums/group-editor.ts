@@ -98,6 +98,11 @@ export class GroupEditor {
     this.#shrunk.add(group);
   }
 
+  /** Records that the batch leaves no record from this key on. */
+  endRecordsBefore(key: Uint8Array): void {
+    if (compareBytes(key, this.#lastRecord) <= 0) this.#lastRecord = key.subarray(0, -1);
+  }
+
   /** Returns the new groups, and appends the operations that store them to a batch. */
   finish(batch: StoreOperation[]): RowGroups {
     if (this.#shrunk.size > 0) this.#mergeShrunkGroups();

@@ -22,7 +22,7 @@ export interface RowGroup {
 export interface RowGroups {
   /** In key order. */
   readonly list: readonly RowGroup[];
-  /** No checked group has ever had a record with a greater key. */
+  /** No checked group has a record with a greater key. */
   readonly lastRecord: ByteString;
   /** The sum of `weight` over the list. It shows a group's row that is missing, outdated or should not exist. */
   readonly total: number;

@@ -13,7 +13,7 @@ import { Wal, walExists } from "../wal/wal.ts";
 import { damagedFolderError, DataFolderError } from "./data-folder-error.ts";
 import type { DataFolder } from "./data-folder.ts";
 import { hasOwnWalLock } from "./data-dir-lock.ts";
-import { DATA_FORMAT, readFormat } from "./format-file.ts";
+import { DATA_FORMAT, markUnfinished, readFormat } from "./format-file.ts";
 import { checkDataFolder, prepareDataFolder } from "./prepare-data-folder.ts";
 import { DivergenceMarker, hasDivergenceMarker } from "./safeguards/divergence-marker.ts";
 import { inspectData } from "./safeguards/inspect-data.ts";
@@ -135,6 +135,7 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
         })
       : opened.log;
     await removeLeftovers(disk, folder, storeInfo.folder);
+    await markUnfinished(disk, folder, false);
     await updateMarkerFiles(disk, folder, logIdentity, { log: verdict.log, store: storeInfo });
     const confState = state.confState ?? EMPTY_CONF_STATE;
     const replica: Replica = { machine, store, storeFolder: storeInfo.folder, confState };

@@ -66,7 +66,7 @@ export function callUnary(method: UnaryMethod, exchange: JsonExchange, options: 
     requireOpen(memory);
     const bytes = method.encode(response);
     [record.response, record.responseBytes] = [response, bytes.length];
-    memory.onEncoded(method, bytes.length * (memory.copies + 1));
+    memory.onEncoded(method, bytes.length);
     record.finish(bytes.length);
     return encodedResponseToJson(method, bytes, call);
   });

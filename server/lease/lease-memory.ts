@@ -5,8 +5,6 @@
 const LEASE_BYTES = 288;
 const KEY_SET_BYTES = 320;
 export const ATTACHED_KEY_BYTES = 144;
-/** The number of keys that a lease may have before memory is reserved for deleting its keys. See `reservedKeys`. */
-const UNRESERVED_KEYS = 10_000;
 
 /**
  * Estimates the memory of the leases and their keys. In each `count` method, `change` is 1 for an addition and -1 for a
@@ -16,19 +14,9 @@ export class LeaseMemory {
   #objectBytes = 0;
   #keys = 0;
   #keyBytes = 0;
-  #reservedKeys = 0;
 
   get bytes(): number {
     return this.#objectBytes + this.#keys * ATTACHED_KEY_BYTES + this.#keyBytes;
-  }
-
-  /**
-   * The number of attached keys beyond the first `UNRESERVED_KEYS` of each lease. `IndexMemory` reserves the memory
-   * needed to delete these keys, because revoking a lease deletes all its keys at once, and an expiry cannot be
-   * rejected.
-   */
-  get reservedKeys(): number {
-    return this.#reservedKeys;
   }
 
   get meanKeyLength(): number {
@@ -43,13 +31,8 @@ export class LeaseMemory {
     this.#objectBytes += change * KEY_SET_BYTES;
   }
 
-  /**
-   * Records that a key of `length` bytes was attached or detached. `otherKeys` is the number of other keys on the same
-   * lease.
-   */
-  countKey(change: 1 | -1, length: number, otherKeys: number): void {
+  countKey(change: 1 | -1, length: number): void {
     this.#keys += change;
     this.#keyBytes += change * length;
-    if (otherKeys >= UNRESERVED_KEYS) this.#reservedKeys += change;
   }
 }

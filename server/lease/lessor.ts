@@ -235,7 +235,7 @@ export class Lessor {
     this.detach(key);
     this.#leaseByKey.set(key, id);
     const lease = this.#leases.get(id);
-    this.memory.countKey(1, key.length, lease?.keys?.size ?? 0);
+    this.memory.countKey(1, key.length);
     if (!lease) return;
     if (!lease.keys) this.memory.countKeySet(1);
     (lease.keys ??= new LargeMap()).set(key, true);
@@ -247,8 +247,8 @@ export class Lessor {
     const id = this.#leaseByKey.size === 0 ? undefined : this.#leaseByKey.get(key);
     if (id === undefined) return;
     this.#leaseByKey.delete(key);
-    const keys = this.#leases.get(id)?.keys;
-    this.memory.countKey(-1, key.length, keys?.delete(key) ? keys.size : 0);
+    this.#leases.get(id)?.keys?.delete(key);
+    this.memory.countKey(-1, key.length);
   }
 
   /** Runs work that attaches and detaches keys over several time slices. `isChanging` is true until it finishes. */

@@ -2,7 +2,8 @@ import type { ActivityRecorder } from "../activity/activity-recorder.ts";
 import { SocketAccounts } from "../grpc/listener/socket-accounts.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import { clientLimits } from "../memory/client-limits.ts";
-import { ClientMemory, SHARE_NAMES, TOO_LARGE_REMEDY } from "../memory/client-memory.ts";
+import { ClientMemory, SHARE_NAMES } from "../memory/client-memory.ts";
+import { TOO_LARGE_REMEDY } from "../memory/response-limit.ts";
 import type { Node } from "../node/node.ts";
 import type { LogFields, Logger } from "../ports/logger.ts";
 import type { Metrics } from "../ports/metrics.ts";
@@ -22,7 +23,7 @@ export class MemberClients {
 
   constructor(memoryBytes: number, logger: Logger) {
     this.#logger = logger;
-    const divide = (standingBytes: number) => clientLimits(memoryBytes, this.#dataBytes, standingBytes);
+    const divide = (standingBytes: number) => clientLimits(memoryBytes, this.#indexBytes, standingBytes);
     const memory: ClientMemory = new ClientMemory(divide, nodeClock, {
       onEviction: ({ link, standingBytes, inputBytes, responses }, reason) => {
         this.#evictions++;
@@ -34,6 +35,7 @@ export class MemberClients {
         logger.warn("client memory limit exceeded; closed a connection", fields);
       },
       onBacklog: (account) => this.#recorder?.onBacklog(account),
+      onSpare: (bytes) => this.#node?.machine.mvcc.limitCache(bytes),
       onRefusal: (host) => {
         this.#refusals++;
         const fields = { "remote-host": host, "limit-bytes": Math.floor(memory.limits.connectionBytes) };
@@ -48,7 +50,7 @@ export class MemberClients {
     this.accounts = new SocketAccounts(memory);
   }
 
-  /** From now on, the clients get only what this node's data leaves, and the recorder learns of those that do not read. */
+  /** From now on, the clients get only what this node's key index leaves, and the recorder learns of those that do not read. */
   shareWith(node: Node, recorder: ActivityRecorder): void {
     this.#recorder = recorder;
     this.#node = node;
@@ -73,9 +75,11 @@ export class MemberClients {
     );
   }
 
-  get #dataBytes(): number {
-    const machine = this.#node?.machine;
-    return machine ? machine.indexMemory.usedBytes + machine.mvcc.cacheBytes : 0;
+  /** An incoming snapshot's index counts as large as the member's own from the start, so that clients make room in time. */
+  get #indexBytes(): number {
+    const ownBytes = this.#node?.machine.indexMemory.usedBytes ?? 0;
+    const incoming = this.#node?.state.installer.incomingMachine;
+    return ownBytes + (incoming ? Math.max(ownBytes, incoming.indexMemory.usedBytes) : 0);
   }
 
   #warn(message: string, fields: LogFields): void {

@@ -16,7 +16,7 @@ const DEFAULT_TOKEN_TTL_SECONDS = 300;
 export function nodeConfig(config: Config): NodeConfig {
   const memoryBytes = budgetedMemoryBytes(config.ioThreads);
   const limits = storeLimits(memoryBytes, hasMemoryLimit());
-  const { logBytes, valueCacheBytes, dataMemoryBytes, maxBufferedBytes, heldEventBytes } = limits;
+  const { logBytes, valueCacheBytes, dataMemoryBytes, maxBufferedBytes, pieceBytes, heldEventBytes } = limits;
   return {
     name: config.name,
     advertiseClientUrls: config.advertiseClientUrls.map((url) => url.text),
@@ -57,6 +57,7 @@ export function nodeConfig(config: Config): NodeConfig {
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : undefined,
     valueCacheBytes: config.valueCacheBytes || valueCacheBytes,
     dataMemoryBytes,
+    pieceBytes,
     flushLimits: { ...flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit), maxBufferedBytes },
     rateWaitBytes: clientLimits(memoryBytes, 0, 0).responseBytes,
     heldEventBytes,

@@ -16,8 +16,12 @@ interface Method {
 /** These services reserve their responses before they build them. */
 const RESERVING_SERVICES: ReadonlySet<string> = new Set(["etcdserverpb.KV", "etcdserverpb.Lease"]);
 
-/** The largest response of each method so far. In the other services, the size of the next is known only once it is encoded. */
-const largestResponses = new WeakMap<Method, number>();
+/**
+ * The expected size of each method's next response, which the other services know only once it is encoded. It rises to
+ * that of a large response at once, and falls by this factor with each smaller one.
+ */
+const expectedResponses = new WeakMap<Method, number>();
+const EXPECTATION_DECAY = 3 / 4;
 
 /** If such a call timed out while its response waited for memory, its client would hold a lock without knowing it. */
 const LOCK_GRANTING_METHODS: ReadonlySet<string> = new Set(["Lock", "Campaign"]);
@@ -135,26 +139,31 @@ export class CallAccount {
 
   /**
    * Adds to the memory for the response, and returns a promise if that must wait. The promise rejects if the response
-   * can never fit.
+   * is too large.
    */
   reserveResponse(bytes: number): Promise<void> | undefined {
-    const { response, copies } = this;
-    const tooLarge = this.#memory.checkResponseSize(this.connection, response.bytes + bytes * copies);
-    return tooLarge ? Promise.reject(tooLarge) : response.grow(bytes * copies);
+    const { response, copies, connection } = this;
+    const totalBytes = response.bytes + bytes * copies;
+    if (totalBytes <= this.#memory.limits.maxResponseBytes) return response.grow(bytes * copies);
+    const limitWait = this.#memory.waitForHigherLimit(connection, totalBytes);
+    return limitWait.then(() => (this.isClosed ? undefined : this.reserveResponse(bytes)));
   }
 
   /** Reserves memory before a unary response is encoded, unless its service has done so. */
   reserveForEncoding(method: Method): Promise<void> | undefined {
-    const bytes = largestResponses.get(method);
+    const bytes = expectedResponses.get(method);
     return bytes === undefined || LOCK_GRANTING_METHODS.has(method.name) || RESERVING_SERVICES.has(method.service)
       ? undefined
-      : this.response.grow(bytes);
+      : this.response.grow(this.#withConversions(bytes));
   }
 
-  /** Shrinks the reservation of a unary response to what stays in memory until it is sent. */
+  /** Shrinks the reservation of a unary response of `bytes` to what stays in memory until it is sent. */
   onEncoded(method: Method, bytes: number): void {
-    if (bytes > SMALL_BYTES) largestResponses.set(method, Math.max(bytes, largestResponses.get(method) ?? 0));
-    if (bytes > TINY_BYTES || this.#response) this.response.set(bytes);
+    const lastBytes = expectedResponses.get(method) ?? 0;
+    const expectedBytes = Math.max(bytes, lastBytes * EXPECTATION_DECAY);
+    if (expectedBytes > SMALL_BYTES) expectedResponses.set(method, expectedBytes);
+    else if (lastBytes > 0) expectedResponses.delete(method);
+    if (this.#withConversions(bytes) > TINY_BYTES || this.#response) this.response.set(this.#withConversions(bytes));
   }
 
   /** Runs a handler between `beginHandling` and `endHandling`. That allocates one more promise than the two calls. */
@@ -190,6 +199,11 @@ export class CallAccount {
     this.#request?.close();
     this.#events?.close();
     this.#response?.close();
+  }
+
+  /** An encoded response stays in memory until the transport has made its copies from it. */
+  #withConversions(bytes: number): number {
+    return this.copies === 1 ? bytes : bytes * (this.copies + 1);
   }
 
   #setInput(chargedBytes: number, promisedBytes: number): void {

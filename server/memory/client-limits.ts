@@ -15,6 +15,10 @@ export interface ClientLimits {
   readonly responseBytes: number;
   /** The largest response. One at a time may be built beyond the share for responses. */
   readonly maxResponseBytes: number;
+  /** Whether the data and the connections keep `maxResponseBytes` below a quarter of the member's memory. */
+  readonly isResponseLimitReduced: boolean;
+  /** What the shares and ordinary input leave. The value cache has it until an overdraft or further input needs it. */
+  readonly spareBytes: number;
   /** The most input that the member holds, even if more is free, because its size is only estimated. */
   readonly maxInputBytes: number;
 }
@@ -26,6 +30,8 @@ export const UNLIMITED: ClientLimits = {
   eventBytes: Infinity,
   responseBytes: Infinity,
   maxResponseBytes: Infinity,
+  isResponseLimitReduced: false,
+  spareBytes: Infinity,
   maxInputBytes: Infinity,
 };
 
@@ -36,22 +42,31 @@ const MAX_SHARE_BYTES = 256 * MIB;
  * writes therefore wait before they arrive, where they cost nothing.
  */
 const MAX_REQUEST_SHARE_BYTES = 24 * MIB;
+/** The clients of a member that holds two full key indexes get this much, which its idle Raft log leaves. */
+const MIN_CLIENT_BYTES = 32 * MIB;
+/** The fraction of the traffic that input always gets, including the share for requests. */
+export const MIN_INPUT_FRACTION = 3 / 16;
 
 /**
- * Divides what the data leaves of a member's memory. Connections go first, so that traffic never displaces an
- * established client. The parts of the traffic leave at least an eighth of it for unasked input.
+ * Divides what the key index and the leases leave of a member's memory. Connections go first, so that traffic never
+ * displaces an established client. The value cache goes last, so no limit depends on its size.
  */
-export function clientLimits(memoryBytes: number, dataBytes: number, standingBytes: number): ClientLimits {
-  const minTrafficBytes = memoryBytes / 16;
-  const clientBytes = Math.max(pooledBytes(memoryBytes) - dataBytes, 2 * minTrafficBytes);
+export function clientLimits(memoryBytes: number, indexBytes: number, standingBytes: number): ClientLimits {
+  const clientBytes = Math.max(pooledBytes(memoryBytes) - indexBytes, Math.min(memoryBytes / 8, MIN_CLIENT_BYTES));
+  const minTrafficBytes = Math.min(memoryBytes / 16, clientBytes / 2);
   const trafficBytes = Math.max(clientBytes - standingBytes, minTrafficBytes);
+  const eventBytes = Math.min(trafficBytes / 16, MAX_SHARE_BYTES);
+  const responseBytes = Math.min(trafficBytes / 8, MAX_SHARE_BYTES);
+  const maxResponseBytes = Math.min((trafficBytes * 5) / 8, memoryBytes / 4);
   return {
     connectionBytes: Math.min(clientBytes - minTrafficBytes, memoryBytes / 2),
     trafficBytes,
     requestBytes: Math.min(trafficBytes / 16, MAX_REQUEST_SHARE_BYTES),
-    eventBytes: Math.min(trafficBytes / 16, MAX_SHARE_BYTES),
-    responseBytes: Math.min(trafficBytes / 8, MAX_SHARE_BYTES),
-    maxResponseBytes: Math.min((trafficBytes * 5) / 8, memoryBytes / 4),
+    eventBytes,
+    responseBytes,
+    maxResponseBytes,
+    isResponseLimitReduced: maxResponseBytes < memoryBytes / 4,
+    spareBytes: clientBytes - standingBytes - eventBytes - responseBytes - trafficBytes * MIN_INPUT_FRACTION,
     maxInputBytes: Math.min(trafficBytes / 2, Math.max(4 * MAX_SHARE_BYTES, minTrafficBytes)),
   };
 }

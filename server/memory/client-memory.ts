@@ -1,16 +1,21 @@
-import { DomainError } from "../base/domain-error.ts";
 import { ROUGHLY, type Clock, type Timer } from "../ports/clock.ts";
 import { AbandonedRequests } from "./abandoned-requests.ts";
-import { EVICTION_TARGET, MIN_PROGRESS_BYTES, POLL_MS, STALL_POLLS, type ClientLimits } from "./client-limits.ts";
+import {
+  EVICTION_TARGET,
+  MIN_INPUT_FRACTION,
+  MIN_PROGRESS_BYTES,
+  POLL_MS,
+  STALL_POLLS,
+  type ClientLimits,
+} from "./client-limits.ts";
 import type { ConnectionAccount } from "./connection-account.ts";
 import { Connections, type EvictionReason } from "./connections.ts";
+import { ResponseLimit, tooLargeError } from "./response-limit.ts";
 import { Share, type Claim, type Holder } from "./share.ts";
 import type { ClientLink } from "./transport.ts";
 import { Uploads } from "./uploads.ts";
 
 export const SHARE_NAMES = ["responses", "events", "requests"] as const;
-
-export const TOO_LARGE_REMEDY = "read the range in pages (limit) or with RangeStream, or give the member more memory";
 
 /** A client that reads may need this long to catch up with a large response. */
 const BACKLOG_POLLS = 1000 / POLL_MS;
@@ -22,6 +27,8 @@ export interface MemoryEvents {
   readonly onBacklog?: (account: ConnectionAccount) => void;
   readonly onRefusal?: (host: string) => void;
   readonly onTooLarge?: (host: string, neededBytes: number) => void;
+  /** Called with the memory that the clients do not need at present, at each poll and as soon as it shrinks. */
+  readonly onSpare?: (bytes: number) => void;
 }
 
 interface UnreadStream {
@@ -41,6 +48,7 @@ type MemoryClock = Pick<Clock, "every" | "nextIteration">;
  * - Nor can input that a client sends unasked, such as headers. It gets the memory that the rest leaves. Beyond that,
  *   the member refuses waiting requests, and then closes connections of the host that has sent the most.
  * - A client that has stalled is closed if others need its memory.
+ * - The value cache has what the clients leave, and gives it back first.
  *
  * The member closes connections instead of canceling calls, because clients then see UNAVAILABLE and resume their watches.
  */
@@ -64,11 +72,13 @@ export class ClientMemory {
   readonly #active = new Set<ConnectionAccount>();
   /** The overdraft of each share, if its stream was blocked at the last poll. */
   readonly #unread = new Map<Share, UnreadStream>();
+  readonly #responseLimit = new ResponseLimit();
   #isShedding = false;
 
   /** `divide` is called at each poll, and whenever the memory of the connections changes. */
   constructor(divide: (standingBytes: number) => ClientLimits, clock: MemoryClock, listener: MemoryEvents = {}) {
-    [this.requests, this.events, this.responses] = [new Share(clock), new Share(clock), new Share(clock)];
+    const newShare = (): Share => new Share(clock, () => this.#reportSpare());
+    [this.requests, this.events, this.responses] = [newShare(), newShare(), newShare()];
     this.abandoned = new AbandonedRequests(this.responses);
     this.#divide = divide;
     this.#clock = clock;
@@ -81,7 +91,7 @@ export class ClientMemory {
     const { trafficBytes, maxInputBytes } = this.limits;
     const freeBytes = trafficBytes - this.responses.heldBytes - this.events.heldBytes - this.abandoned.bytes;
     return Math.min(
-      Math.max(freeBytes, (trafficBytes * 3) / 16),
+      Math.max(freeBytes, trafficBytes * MIN_INPUT_FRACTION),
       maxInputBytes * (this.uploads.hasBlockedSender ? 2 : 1),
     );
   }
@@ -94,7 +104,11 @@ export class ClientMemory {
   }
 
   open(link: ClientLink): ConnectionAccount {
-    this.#timer ??= this.#clock.every(POLL_MS, () => this.#poll(), ROUGHLY);
+    if (!this.#timer) {
+      this.#timer = this.#clock.every(POLL_MS, () => this.#poll(), ROUGHLY);
+      this.#responseLimit.reset();
+      this.limits = this.#resize();
+    }
     return this.connections.add(link);
   }
 
@@ -106,6 +120,7 @@ export class ClientMemory {
     if (!this.connections.isEmpty) return;
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#responseLimit.reset();
   }
 
   /** Closes a connection, and releases its memory at once. */
@@ -116,15 +131,12 @@ export class ClientMemory {
     account.link.close();
   }
 
-  /** Returns the error for a response of this size, if it cannot fit. */
-  checkResponseSize({ link }: ConnectionAccount, bytes: number): DomainError | undefined {
-    if (bytes <= this.limits.maxResponseBytes) return undefined;
-    const [needed, limit] = [Math.ceil(bytes), Math.floor(this.limits.maxResponseBytes)];
-    this.#listener.onTooLarge?.(link.host, needed);
-    const detail =
-      `(${String(needed)} vs. ${String(limit)}): the response needs at least that many bytes of memory, and one ` +
-      `response may use up to a quarter of the member's memory; ${TOO_LARGE_REMEDY}`;
-    return new DomainError("response-too-large", { detail });
+  /** Waits a moment if a response of this size exceeds the limit only for a short time. Rejects otherwise. */
+  async waitForHigherLimit({ link }: ConnectionAccount, bytes: number): Promise<void> {
+    const retry = this.#responseLimit.retryOf(bytes);
+    if (retry) return retry;
+    this.#listener.onTooLarge?.(link.host, Math.ceil(bytes));
+    throw tooLargeError(Math.ceil(bytes), this.limits);
   }
 
   requestPoll(account: ConnectionAccount): void {
@@ -133,7 +145,9 @@ export class ClientMemory {
 
   addInput(bytes: number): void {
     this.inputBytes += bytes;
-    if (bytes > 0 && this.inputBytes > this.maxInputBytes) this.#shed(() => this.#reduceInput());
+    if (bytes <= 0) return;
+    if (this.#extraInputBytes > 0) this.#reportSpare();
+    if (this.inputBytes > this.maxInputBytes) this.#shed(() => this.#reduceInput());
   }
 
   /** Tiny responses never wait, so enough of them can outgrow the room of the overdraft. */
@@ -150,6 +164,7 @@ export class ClientMemory {
   addStanding(bytes: number): void {
     this.standingBytes += bytes;
     this.limits = this.#resize();
+    this.#reportSpare();
     if (bytes > 0 && this.connections.isOverrun) this.#shed(() => this.connections.reduce());
   }
 
@@ -158,12 +173,24 @@ export class ClientMemory {
     this.requests.resize(limits.requestBytes);
     this.events.resize(limits.eventBytes);
     this.responses.resize(limits.responseBytes);
+    this.#responseLimit.onLimits(limits);
     return limits;
+  }
+
+  get #extraInputBytes(): number {
+    return Math.max(0, this.inputBytes - this.limits.trafficBytes * MIN_INPUT_FRACTION);
+  }
+
+  #reportSpare(): void {
+    const outsideBytes = this.responses.outsideBytes + this.events.outsideBytes + this.abandoned.bytes;
+    this.#listener.onSpare?.(this.limits.spareBytes - outsideBytes - this.#extraInputBytes);
   }
 
   #poll(): void {
     this.pollCount++;
+    this.#responseLimit.poll();
     this.limits = this.#resize();
+    this.#reportSpare();
     const accounts = [...this.#active];
     this.#active.clear();
     for (const account of accounts) {

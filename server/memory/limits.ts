@@ -13,6 +13,9 @@ const PROCESS_BYTES = 64 * MIB;
 /** The same with V8's young generation. */
 const BASE_BYTES = PROCESS_BYTES + 32 * MIB;
 
+/** No entry that etcd's default limit allows is written in pieces for the size of its own values. */
+const MIN_PIECE_BYTES = 8 * MIB;
+
 /** The memory of an I/O thread without its connections: its heap and its rings. */
 const IO_THREAD_BYTES = 25 * MIB;
 
@@ -25,11 +28,15 @@ export function memoryBesideThreads(memoryBytes: number, ioThreads: number): num
 }
 
 /**
- * Returns the memory that the data and the clients share. The rest is for the process, for garbage (an eighth) and for
- * the Raft log (a sixteenth).
+ * Returns the memory that the data and the clients share. The rest is for the process, for garbage (an eighth), for
+ * the Raft log (a sixteenth) and for the entry that is being applied.
  */
 export function pooledBytes(memoryBytes: number): number {
-  return (memoryBytes * 13) / 16 - PROCESS_BYTES;
+  return (memoryBytes * 13) / 16 - PROCESS_BYTES - pieceBytesOf(memoryBytes);
+}
+
+function pieceBytesOf(memoryBytes: number): number {
+  return Math.max(memoryBytes / 32, MIN_PIECE_BYTES);
 }
 
 /** The limits on the memory for the data and the log. */
@@ -51,12 +58,11 @@ export interface StoreLimits {
    * memory, because LevelDB copies the rows into a batch that grows by doubling, and then into its write buffer.
    */
   readonly maxBufferedBytes: number;
+  /** The memory for the changes of the entry that is being applied, and for one revision of the history. */
+  readonly pieceBytes: number;
   /** The most events that one pass through the history holds back, in order to send them together. */
   readonly heldEventBytes: number;
-  /**
-   * The memory for data, which `IndexMemory` divides among the key index, the leases, the value cache and deletions in
-   * progress. The clients get what the index and the cache leave of `pooledBytes`.
-   */
+  /** The most memory for the key index and the leases. The clients get what those leave of `pooledBytes`. */
   readonly dataMemoryBytes: number;
 }
 
@@ -71,6 +77,7 @@ export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): Store
     valueCacheBytes: Math.min(memoryBytes / 4, spareBytes, hasMemoryLimit ? Infinity : 512 * MIB),
     logBytes,
     maxBufferedBytes: Math.min(memoryBytes / 64, (hasMemoryLimit ? 128 : 8) * MIB),
+    pieceBytes: pieceBytesOf(memoryBytes),
     heldEventBytes: Math.min(memoryBytes / 128, 32 * MIB),
     dataMemoryBytes: Math.max((memoryBytes * 7) / 8 - BASE_BYTES, memoryBytes / 4),
   };
@@ -90,10 +97,8 @@ export const MAX_INDEX_SHARE = 1 / 2;
  * index.
  */
 export const MIN_LIVE_KEY_BYTES = 80;
-/** The memory that a request may always use to delete keys. */
-export const MIN_DELETION_BYTES = 4 * MIB;
 
-/** Estimates the peak memory for deleting keys in one revision, from staging them until LevelDB has written them. */
-export function deletionBytes(keys: number, keyLength: number): number {
-  return keys * (600 + 8 * keyLength);
+/** Estimates the peak memory of changes, from staging them until LevelDB has written their rows. */
+export function stagedBytes(changes: number, rowBytes: number): number {
+  return 600 * changes + 4 * rowBytes;
 }

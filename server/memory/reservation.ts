@@ -76,6 +76,11 @@ export class Reservation implements Holder {
     this.#count(bytes, isOverdraft);
   }
 
+  /** Moves the bytes into the share, if it has room for them now. */
+  leaveOverdraft(): void {
+    if (this.#share.fits(this.#holding, this.bytes, false)) this.#count(this.bytes, false);
+  }
+
   /** Releases the bytes, and ends the wait. */
   close(): void {
     const claim = this.#claim;
@@ -110,5 +115,6 @@ export class Reservation implements Holder {
       share.scheduleAdmit();
     }
     this.call.connection.recount(this.#holding);
+    if (isOverdraft) share.onOverdraft();
   }
 }

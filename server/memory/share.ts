@@ -57,6 +57,7 @@ export interface Holder {
   fits(bytes: number): boolean;
   grant(): void;
   set(bytes: number): void;
+  leaveOverdraft(): void;
 }
 
 /** A reservation's wish to grow. Each connection has one lane for its preferred claims, and one for the others. */
@@ -73,7 +74,7 @@ export interface Claim extends Origin {
  * A connection can fill half of the share, and a host two thirds. Preferred claims may fill two thirds and four fifths.
  *
  * One reservation at a time may grow outside the share. This overdraft serves a claim that is too large for the share,
- * and keeps reservations that grow in steps from deadlocking.
+ * and keeps reservations that grow in steps from deadlocking. It moves into the share once it fits and others wait.
  */
 export class Share {
   capacityBytes = Infinity;
@@ -83,11 +84,14 @@ export class Share {
   unreservedBytes = 0;
   /** The waiting claims, in order of arrival. */
   readonly claims = new Set<Claim>();
+  /** Called when the overdraft has a new size. */
+  readonly onOverdraft: () => void;
   readonly #queue = new FairQueue<Claim>();
   readonly #clock: Pick<Clock, "nextIteration">;
   #isAdmitScheduled = false;
 
-  constructor(clock: Pick<Clock, "nextIteration">) {
+  constructor(clock: Pick<Clock, "nextIteration">, onOverdraft = (): void => undefined) {
+    this.onOverdraft = onOverdraft;
     this.#clock = clock;
   }
 
@@ -168,6 +172,7 @@ export class Share {
   }
 
   readonly #admit = (): void => {
+    this.overdraft?.leaveOverdraft();
     for (let count = 0, total = 0; count < MAX_ADMITTED_CLAIMS && total < MAX_ADMITTED_BYTES; count++) {
       const next = this.#queue.take(
         ({ reservation, bytes }) => reservation.fits(bytes) || this.mayOverdraw(reservation, bytes),

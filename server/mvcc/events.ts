@@ -7,6 +7,9 @@ import type { KeyVersion } from "./key-version.ts";
 
 const EMPTY = new Uint8Array();
 
+/** The memory of an event's JavaScript objects, which the watchers of the same keys share. */
+export const EVENT_OBJECT_BYTES = 300;
+
 /** A change to one key. It is converted to an event only if the key is watched. */
 export interface KeyChange {
   /** The key, as a byte string. */

@@ -7,7 +7,7 @@ import type { Slices } from "../base/slices.ts";
 import type { StoreRow } from "../backend/store.ts";
 import type { Event } from "../proto/gen/kv_pb.js";
 import { putEventOf } from "../proto/watch-codec.ts";
-import { deleteEvent } from "./events.ts";
+import { deleteEvent, EVENT_OBJECT_BYTES } from "./events.ts";
 import { KeyRangeMap } from "./key-range-map.ts";
 import { keyRange } from "./key-range.ts";
 import { decodeRecord, recordKey } from "./record-codec.ts";
@@ -56,6 +56,24 @@ interface ReaderGroup<Reader> {
   readonly noDelete: boolean;
   readers: Reader[];
   events: Event[];
+  /** The number of the current revision's matching events, and their memory. */
+  eventCount: number;
+  bytes: number;
+  /** Whether those events take too much memory, and are only counted. */
+  isOversized: boolean;
+}
+
+/** The events of one revision that match a reader, which are too large to hold at once. */
+export interface OversizedEvents {
+  readonly revision: Revision;
+  readonly eventCount: number;
+  readonly bytes: number;
+}
+
+/** How much memory the events of one revision may take, and who learns of those that exceed it. */
+export interface RevisionLimit<Reader> {
+  readonly maxBytes: number;
+  readonly onOversized: (reader: Reader, events: OversizedEvents) => void;
 }
 
 /**
@@ -69,6 +87,7 @@ export class HistoryEvents<Reader extends WatchTarget> {
   readonly #groups = new KeyRangeMap<ReaderGroup<Reader>[]>();
   readonly #deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void;
   readonly #onDropped: (reader: Reader) => void;
+  readonly #limit: RevisionLimit<Reader>;
   /** The groups that match at least one event of the current revision. */
   readonly #groupsWithEvents = new Set<ReaderGroup<Reader>>();
   /**
@@ -79,6 +98,8 @@ export class HistoryEvents<Reader extends WatchTarget> {
   #revision: Revision = 0;
   #copy: RevisionCopy = { eventCount: 0, bytes: 0 };
   #listEntries = 0;
+  /** The memory of the current revision's events. */
+  #heldBytes = 0;
   #work = 0;
 
   /**
@@ -89,7 +110,9 @@ export class HistoryEvents<Reader extends WatchTarget> {
     readers: readonly Reader[],
     deliver: (reader: Reader, events: readonly Event[], revision: Revision) => void,
     onDropped: (reader: Reader) => void,
+    limit: RevisionLimit<Reader> = { maxBytes: Infinity, onOversized: onDropped },
   ) {
+    this.#limit = limit;
     const starts = readers.map((reader) => ({ reader, from: reader.minRevision }));
     this.#upcoming.pushAll(starts.toSorted((a, b) => a.from - b.from));
     this.#deliver = deliver;
@@ -124,36 +147,43 @@ export class HistoryEvents<Reader extends WatchTarget> {
   /** Delivers the events of the current revision, which must be complete. */
   *finish(): Slices<void> {
     for (const group of this.#groupsWithEvents) {
-      const { events, readers } = group;
-      group.events = [];
+      const { events, readers, eventCount, bytes, isOversized } = group;
+      clearEvents(group);
       if (this.#groupsWithEvents.size > 1) copies.set(events, this.#copy);
       for (const reader of readers) {
-        this.#deliver(reader, events, this.#revision);
+        if (isOversized) this.#limit.onOversized(reader, { revision: this.#revision, eventCount, bytes });
+        else this.#deliver(reader, events, this.#revision);
         // A larger list is passed on without a look at its events.
-        if (this.#shouldYield(Math.min(events.length, MAX_EVENTS_AT_ONCE))) yield;
+        if (this.#shouldYield(Math.min(eventCount, MAX_EVENTS_AT_ONCE))) yield;
       }
     }
     this.#groupsWithEvents.clear();
     this.#copy = { eventCount: 0, bytes: 0 };
-    this.#listEntries = 0;
+    this.#listEntries = this.#heldBytes = 0;
   }
 
   #addReader(reader: Reader): void {
     const range = keyRange(reader.key, reader.rangeEnd);
     const groups = this.#groups.get(range) ?? this.#groups.add(range, []);
     const group = groups.find((candidate) => hasSameFilters(candidate, reader));
+    const { noPut, noDelete } = reader;
     if (group) group.readers.push(reader);
-    else groups.push({ noPut: reader.noPut, noDelete: reader.noDelete, readers: [reader], events: [] });
+    else groups.push({ noPut, noDelete, readers: [reader], events: [], eventCount: 0, bytes: 0, isOversized: false });
   }
 
   /** Adds the record's event to the groups that match it, and returns the number of ranges that contain its key. */
   #addEvent(record: Uint8Array, deletedAt: Revision | undefined): number {
     const matching: ReaderGroup<Reader>[] = [];
+    const bytes = record.length + EVENT_OBJECT_BYTES;
     let matches = 0;
     this.#groups.forEachContaining(byteString(recordKey(record)), (groups) => {
       matches++;
-      for (const group of groups)
-        if (group.readers.length > 0 && !(deletedAt === undefined ? group.noPut : group.noDelete)) matching.push(group);
+      for (const group of groups) {
+        if (group.readers.length === 0 || (deletedAt === undefined ? group.noPut : group.noDelete)) continue;
+        group.eventCount++;
+        group.bytes += bytes;
+        if (!group.isOversized) matching.push(group);
+      }
     });
     const [first] = matching;
     if (!first) return matches;
@@ -166,8 +196,24 @@ export class HistoryEvents<Reader extends WatchTarget> {
     this.#listEntries += matching.length;
     this.#copy.eventCount++;
     this.#copy.bytes += record.length;
+    this.#heldBytes += bytes;
     if (this.#listEntries > MAX_LIST_ENTRIES && this.#groupsWithEvents.size > 1) this.#dropHalfOfGroups();
+    if (this.#heldBytes > this.#limit.maxBytes) this.#reduceTo(this.#limit.maxBytes / 2);
     return matches;
+  }
+
+  /** Lets go of the events of each group that alone exceeds `maxBytes`, and drops groups until the rest fit. */
+  #reduceTo(maxBytes: number): void {
+    for (const group of this.#groupsWithEvents) {
+      if (group.bytes <= maxBytes) continue;
+      this.#listEntries -= group.events.length;
+      [group.events, group.isOversized] = [[], true];
+    }
+    const heldBytes = (): number =>
+      this.#groupsWithEvents.values().reduce((sum, { bytes, isOversized }) => sum + (isOversized ? 0 : bytes), 0);
+    while (heldBytes() > maxBytes) this.#dropHalfOfGroups();
+    this.#heldBytes = heldBytes();
+    this.#copy = { eventCount: 0, bytes: this.#heldBytes };
   }
 
   #slabOf(group: ReaderGroup<Reader>): Slab {
@@ -181,7 +227,8 @@ export class HistoryEvents<Reader extends WatchTarget> {
       const { events, readers } = group;
       this.#groupsWithEvents.delete(group);
       this.#listEntries -= events.length;
-      [group.events, group.readers] = [[], []];
+      group.readers = [];
+      clearEvents(group);
       for (const reader of readers) this.#onDropped(reader);
     }
   }
@@ -194,6 +241,13 @@ export class HistoryEvents<Reader extends WatchTarget> {
   }
 }
 
-function decodeEvent(record: Uint8Array, deletedAt: Revision | undefined, slab: Slab | undefined): Event {
+function clearEvents<Reader>(group: ReaderGroup<Reader>): void {
+  group.events = [];
+  group.eventCount = group.bytes = 0;
+  group.isOversized = false;
+}
+
+/** Returns the event of a record. `deletedAt` is the revision of a tombstone. */
+export function decodeEvent(record: Uint8Array, deletedAt: Revision | undefined, slab?: Slab): Event {
   return deletedAt === undefined ? putEventOf(record, decodeRecord, slab) : deleteEvent(recordKey(record), deletedAt);
 }

@@ -46,8 +46,8 @@ export interface MvccOptions {
   readonly leases: KeyLeases;
   readonly compatibility: Compatibility;
   readonly cacheBytes: number;
-  /** Returns the fraction of `cacheBytes` that the cache may currently use. */
-  readonly cacheShare?: () => number;
+  /** The memory at which a transaction writes its staged changes as a piece. */
+  readonly pieceBytes?: number | undefined;
   readonly stats?: MvccStats | undefined;
 }
 
@@ -76,14 +76,36 @@ export class Mvcc implements RangeView, RecordCache {
    */
   #savedRows = 0;
   #savedRevision: Revision = 0;
+  #piecedRevision: Revision = 0;
 
-  constructor({ buffer, sizes, leases, cacheBytes, cacheShare, compatibility, stats = new MvccStats() }: MvccOptions) {
+  constructor(options: MvccOptions) {
+    const { buffer, sizes, leases, cacheBytes, compatibility, stats = new MvccStats() } = options;
     this.compatibility = compatibility;
     this.#buffer = buffer;
     this.#sizes = sizes;
-    this.#cache = new ValueCache(cacheBytes, cacheShare);
+    this.#cache = new ValueCache(cacheBytes);
     this.#stats = stats;
-    this.#targets = { index: this.index, buffer, cache: this.#cache, sizes, leases, stats, observers: this.#observers };
+    this.#targets = {
+      index: this.index,
+      buffer,
+      cache: this.#cache,
+      sizes,
+      leases,
+      stats,
+      observers: this.#observers,
+      pieceBytes: options.pieceBytes ?? Infinity,
+      onFirstPiece: () => (this.#piecedRevision = this.#currentRevision + 1),
+    };
+  }
+
+  /** The last revision that has been written in pieces, or 0. A flush may have taken only some of its records. */
+  get piecedRevision(): Revision {
+    return this.#piecedRevision;
+  }
+
+  /** Whether the index, the write buffer and the store may hold pieces of the next revision. */
+  get hasUnfinishedRevision(): boolean {
+    return this.#piecedRevision > this.#currentRevision;
   }
 
   get currentRevision(): Revision {
@@ -136,6 +158,11 @@ export class Mvcc implements RangeView, RecordCache {
 
   get cacheBytes(): number {
     return this.#cache.bytes;
+  }
+
+  /** Sets the memory that the rest of the member leaves to the value cache. */
+  limitCache(bytes: number): void {
+    this.#cache.limitTo(bytes);
   }
 
   /** Empties the value cache, and returns the size that it had. */
@@ -230,6 +257,7 @@ export class Mvcc implements RangeView, RecordCache {
 
   /** Starts a write transaction. Only one may be open at a time. */
   beginWrite(): WriteTxn {
+    assert(!this.hasUnfinishedRevision, "a transaction that has written a piece runs to its end");
     return new WriteTxn(this.#targets, this);
   }
 

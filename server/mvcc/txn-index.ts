@@ -58,10 +58,8 @@ export class TxnIndex implements HistoryIndex {
   }
 }
 
-/**
- * A key that the transaction has changed. Its newest version is the staged one, and older versions come from the index.
- */
-class ChangedKey implements KeyHistory {
+/** A key that a transaction has changed. Its newest version is the given one, and older versions come from the index. */
+export class ChangedKey implements KeyHistory {
   readonly #committedIndex: TreeIndex;
   readonly key: ByteString;
   readonly #newest: KeyVersion;

@@ -5,6 +5,8 @@ import { RecordTable } from "./record-table.ts";
 /** The memory overhead of an entry: two to four slots in the table. */
 const ENTRY_OVERHEAD_BYTES = 96;
 
+/** The cache may always have this size, so that a watcher finds the previous values of the latest writes. */
+const MIN_LIMIT_BYTES = 2 * 1024 * 1024;
 /** The size of one of the cache's two generations before any cache miss. */
 const INITIAL_GENERATION_BYTES = 8 * 1024 * 1024;
 /**
@@ -34,7 +36,7 @@ const MAX_SMALL_BUFFERS_BYTES = 16 * 1024 * 1024;
  */
 export class ValueCache {
   readonly #maxGenerationBytes: number;
-  readonly #usableFraction: () => number;
+  #limitBytes = Infinity;
   #young: Generation;
   #old: Generation;
   /** The number of bytes that cache misses have added to the size of a generation. */
@@ -45,9 +47,7 @@ export class ValueCache {
   /** The number of generations that have begun since the last read. */
   #unreadGenerations = Infinity;
 
-  /** `usableFraction` returns the fraction of `maxBytes` that the cache may currently use. */
-  constructor(maxBytes: number, usableFraction: () => number = () => 1) {
-    this.#usableFraction = usableFraction;
+  constructor(maxBytes: number) {
     this.#maxGenerationBytes = maxBytes / 2;
     this.#young = new Generation(this.#maxGenerationBytes);
     this.#old = new Generation(0);
@@ -59,7 +59,15 @@ export class ValueCache {
 
   /** Checks whether this many records of this total size fit into one generation. */
   canHold(records: number, bytes: number): boolean {
-    return bytes + records * ENTRY_OVERHEAD_BYTES <= this.#maxGenerationBytes * this.#usableFraction();
+    return bytes + records * ENTRY_OVERHEAD_BYTES <= Math.min(this.#maxGenerationBytes, this.#limitBytes / 2);
+  }
+
+  /** Sets the memory that others leave to the cache, and drops the generations that exceed it. */
+  limitTo(bytes: number): void {
+    this.#limitBytes = Math.max(bytes, MIN_LIMIT_BYTES);
+    if (this.bytes <= this.#limitBytes) return;
+    this.#old = new Generation(0);
+    if (this.bytes > this.#limitBytes) this.#young = new Generation(this.#maxGenerationBytes);
   }
 
   get(main: Revision, sub: number): Uint8Array | undefined {
@@ -127,7 +135,8 @@ export class ValueCache {
 
   get #generationBytes(): number {
     const bytes = Math.min(
-      this.#maxGenerationBytes * this.#usableFraction(),
+      this.#maxGenerationBytes,
+      this.#limitBytes / 2,
       INITIAL_GENERATION_BYTES + this.#growthBytes,
     );
     return this.#unreadGenerations < 2 ? bytes : bytes * UNREAD_SIZE_FRACTION;
@@ -138,7 +147,7 @@ export class ValueCache {
     this.#hasMissed = false;
     this.#recentGrowthBytes = 0;
     this.#unreadGenerations++;
-    this.#old = this.#young;
+    this.#old = this.#young.bytes > this.#limitBytes / 2 ? new Generation(0) : this.#young;
     this.#young = new Generation(this.#maxGenerationBytes);
   }
 }

@@ -47,6 +47,7 @@ type WatcherGroup = Set<Watcher>;
  */
 export class WatchHub {
   readonly #groups = new KeyRangeMap<WatcherGroup>();
+  readonly #allGroups = new Set<WatcherGroup>();
   #watcherCount = 0;
   #isNotifying = false;
 
@@ -61,7 +62,8 @@ export class WatchHub {
 
   add(watcher: Watcher): void {
     const range = keyRange(watcher.key, watcher.rangeEnd);
-    (this.#groups.get(range) ?? this.#groups.add(range, new Set())).add(watcher);
+    const group = this.#groups.get(range) ?? this.#groups.add(range, new Set());
+    this.#allGroups.add(group.add(watcher));
     this.#watcherCount++;
   }
 
@@ -71,7 +73,9 @@ export class WatchHub {
     const group = this.#groups.get(range);
     if (!group?.delete(watcher)) return false;
     this.#watcherCount--;
-    if (group.size === 0) this.#groups.remove(range);
+    if (group.size > 0) return true;
+    this.#groups.remove(range);
+    this.#allGroups.delete(group);
     return true;
   }
 
@@ -126,6 +130,25 @@ export class WatchHub {
       work = 0;
       yield;
     }
+    yield* this.#dispatch(eventsByGroup, revision, work);
+  }
+
+  /** Makes every watcher read a revision from history, because its changes are not in memory. */
+  *deferAll(revision: Revision): Slices<void> {
+    this.#isNotifying = true;
+    yield* this.#dispatch(
+      this.#allGroups.values().map((group) => [group, "too many"]),
+      revision,
+      0,
+    );
+  }
+
+  *#dispatch(
+    eventsByGroup: Iterable<readonly [WatcherGroup, readonly Event[] | "too many"]>,
+    revision: Revision,
+    workSoFar: number,
+  ): Slices<void> {
+    let work = workSoFar;
     for (const [group, groupEvents] of eventsByGroup) {
       const filteredEvents = groupEvents === "too many" ? undefined : new FilteredEvents(groupEvents);
       // The group may change during a yield. Removed watchers are skipped, and new ones start after this revision.

@@ -1,4 +1,3 @@
-import type { Compatibility } from "../base/compatibility.ts";
 import { must } from "../base/assert.ts";
 import { byteString, bytesOf } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
@@ -6,9 +5,12 @@ import type { LeaseId, Revision } from "../base/ids.ts";
 import { KeyFingerprints } from "../base/key-fingerprints.ts";
 import { keyUnits, type Pace } from "../base/pace.ts";
 import type { Slices } from "../base/slices.ts";
+import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
 import { RevisionRows } from "../backend/revision-rows.ts";
 import type { SizeAccounting } from "../backend/size-accounting.ts";
+import { uint64Bytes } from "../backend/uint64.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
+import { stagedBytes } from "../memory/limits.ts";
 import type { KeyChange } from "./events.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import { KeyIndex } from "./key-index.ts";
@@ -16,10 +18,13 @@ import type { KeyLeases } from "./key-leases.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 import type { MvccStats } from "./mvcc-stats.ts";
+import { PartialRevision } from "./partial-revision.ts";
+import { PiecedChanges } from "./pieced-changes.ts";
 import type { RangeView } from "./range-plan.ts";
-import { encodeRecord, encodeTombstone } from "./record-codec.ts";
+import { encodeRecord } from "./record-codec.ts";
 import { REVISION_BYTES, TOMBSTONE_BYTES, type RevisionKey } from "../backend/revision.ts";
 import type { TreeIndex } from "./tree-index.ts";
+import { Deletion, type Change } from "./staged-change.ts";
 import { TxnIndex } from "./txn-index.ts";
 import type { ValueCache } from "./value-cache.ts";
 
@@ -37,50 +42,10 @@ export interface WriteTargets {
   readonly leases: KeyLeases;
   readonly stats: MvccStats;
   readonly observers: readonly KeyObserver[];
-}
-
-/** A change together with the encoded record that the store will hold. */
-interface Change extends KeyChange {
-  readonly record: Uint8Array;
-  /** The key's handle in the store's index, if staging has looked it up there. */
-  readonly handle?: KeyIndex | undefined;
-}
-
-const NO_VALUE = new Uint8Array();
-
-/**
- * The deletion of one key. It keeps as few fields as possible, because one request may delete a million keys, and
- * garbage collection pauses grow with their memory.
- */
-class Deletion implements Change {
-  readonly name: ByteString;
-  readonly record: Uint8Array;
-  readonly #main: Revision;
-  readonly #sub: number;
-
-  constructor(name: ByteString, main: Revision, sub: number) {
-    this.name = name;
-    this.record = encodeTombstone(bytesOf(name));
-    this.#main = main;
-    this.#sub = sub;
-  }
-
-  get version(): KeyVersion {
-    const rowBytes = TOMBSTONE_BYTES + this.record.length;
-    return { main: this.#main, sub: this.#sub, isTombstone: true, createRevision: 0, version: 0, rowBytes };
-  }
-
-  get key(): Uint8Array {
-    return this.record.subarray(-this.name.length);
-  }
-
-  get value(): Uint8Array {
-    return NO_VALUE;
-  }
-
-  get lease(): LeaseId {
-    return 0n;
-  }
+  /** The memory at which the staged changes are written as a piece. */
+  readonly pieceBytes: number;
+  /** Called before the first piece of a revision is written. */
+  readonly onFirstPiece: () => void;
 }
 
 /**
@@ -97,14 +62,20 @@ const SLICE_KEYS = 1000;
  *
  * The changes are staged first. Only reads through this transaction see them, so a failure at that stage has no effect.
  * `write` then commits them, and cannot fail.
+ *
+ * A small entry may change more than fits in memory. Whenever `isFull` is set, the caller therefore runs `writePiece`
+ * before the next change. Readers see nothing of the pieces until `write` ends, but the transaction must not fail anymore.
  */
-export class WriteTxn implements RangeView {
+export class WriteTxn {
   readonly #targets: WriteTargets;
   readonly #view: RangeView;
   readonly #main: Revision;
   /** The index's generation before any change had a handle. */
   readonly #generation: number;
   readonly #changes: Change[] = [];
+  #stagedBytes = 0;
+  /** The changes of the pieces so far, and the leases of those that have one, by sub revision. */
+  #pieces: { readonly changes: PiecedChanges; readonly leases: Map<number, LeaseId> } | undefined;
   /** The store's index plus the first `#indexedCount` changes. Created on the first read after a change. */
   #index: TxnIndex | undefined;
   #indexedCount = 0;
@@ -135,28 +106,51 @@ export class WriteTxn implements RangeView {
     return this.#index;
   }
 
-  /** The staged changes, in order. */
+  /** The changes, in order. Empty if they have been written in pieces. */
   get changes(): readonly KeyChange[] {
     return this.#changes;
+  }
+
+  get piecedChanges(): PiecedChanges | undefined {
+    return this.#pieces?.changes;
+  }
+
+  get changeCount(): number {
+    return (this.#pieces?.changes.count ?? 0) + this.#changes.length;
+  }
+
+  get isFull(): boolean {
+    return this.#stagedBytes >= this.#targets.pieceBytes;
   }
 
   /**
    * The revision that a read in this transaction sees. It is the transaction's new revision once a change is staged.
    */
   get currentRevision(): Revision {
-    return this.#changes.length === 0 ? this.#main - 1 : this.#main;
+    return this.changeCount === 0 ? this.#main - 1 : this.#main;
   }
 
-  get compatibility(): Compatibility {
-    return this.#view.compatibility;
-  }
-
-  get compactRevision(): Revision {
-    return this.#view.compactRevision;
-  }
-
-  get cleanedRevision(): Revision {
-    return this.#view.cleanedRevision;
+  /**
+   * Returns a function that gives the store as the transaction sees it now. Call it after `write`. A response plans its
+   * ranges there, so that applying the entry keeps no versions for it.
+   */
+  viewForResponse(): () => RangeView {
+    const { changeCount, currentRevision } = this;
+    const view = this.#view;
+    const { compactRevision, compatibility } = view;
+    return () => ({
+      index:
+        changeCount === 0 || changeCount === this.changeCount
+          ? this.#targets.index
+          : new PartialRevision(this.#targets.index, this.#main, changeCount),
+      currentRevision,
+      compactRevision,
+      get cleanedRevision() {
+        return view.cleanedRevision;
+      },
+      compatibility,
+      countRange: () => undefined,
+    });
   }
 
   /** The number of ranges, puts and deletions so far. */
@@ -171,7 +165,7 @@ export class WriteTxn implements RangeView {
 
   /** The record of a change staged in this transaction; undefined for any other revision. */
   record({ main, sub }: RevisionKey): Uint8Array | undefined {
-    return main === this.#main ? this.#changes[sub]?.record : undefined;
+    return main === this.#main ? this.#changes[sub - (this.#pieces?.changes.count ?? 0)]?.record : undefined;
   }
 
   put(key: Uint8Array, value: Uint8Array, lease: LeaseId): void {
@@ -184,10 +178,10 @@ export class WriteTxn implements RangeView {
     const main = this.#main;
     const createRevision = isNew ? main : existing.createRevision;
     const version = isNew ? 1 : existing.version + 1;
-    const sub = this.#changes.length;
+    const sub = this.changeCount;
     const record = encodeRecord(key, value, { createRevision, modRevision: main, version, lease });
     const rowBytes = REVISION_BYTES + record.length;
-    this.#rowBytes += rowBytes;
+    this.#count(rowBytes);
     this.#changes.push({
       name,
       key,
@@ -199,42 +193,58 @@ export class WriteTxn implements RangeView {
     });
   }
 
-  /** Stages the deletion of a key. Returns the deleted version, or undefined if the key does not exist. */
-  deleteKey(key: Uint8Array, name = byteString(key)): KeyVersion | undefined {
+  /** Stages the deletion of a key. Returns whether the key existed. */
+  deleteKey(key: Uint8Array, name = byteString(key)): boolean {
     this.#operations++;
     this.#deletes++;
-    const existing = this.#findHistory(key, name);
-    return existing?.isAlive ? this.#delete(name, existing.newest()) : undefined;
+    const exists = this.#findHistory(key, name)?.isAlive === true;
+    if (exists) this.#delete(name, undefined);
+    return exists;
   }
 
-  /**
-   * Stages the deletion of a range. Returns the deleted versions in key order if `shouldReturnVersions` is set, and
-   * otherwise none.
-   */
-  *deleteRange(range: KeyRange, pace: Pace, shouldReturnVersions = false): Slices<readonly KeyVersion[]> {
-    if (range.isSingle) {
-      const deleted = this.deleteKey(bytesOf(range.from), range.from);
-      return deleted && shouldReturnVersions ? [deleted] : [];
-    }
+  /** Stages the deletion of a range, and writes pieces as it needs. */
+  *deleteRange(range: KeyRange, pace: Pace): Slices<void> {
+    if (range.isSingle) return void this.deleteKey(bytesOf(range.from), range.from);
     this.#operations++;
     this.#deletes++;
-    const deleted: KeyVersion[] = [];
     // Scan the index as it was before this deletion. The scan visits each key only once, and adding each deletion to
     // the transaction's index would cost more than all the other work.
-    const { index } = this;
+    let { index } = this;
     let rest: KeyRange | undefined = range;
     while (rest) {
+      if (this.isFull) {
+        yield* this.writePiece();
+        ({ index } = this);
+      }
       let weightedKeyCount = 0;
       rest = index.scan(rest, SLICE_KEYS, (history) => {
         const key = history.isAlive ? history.key : undefined;
         weightedKeyCount += keyUnits(key?.length ?? 0);
-        if (key === undefined) return;
-        const version = this.#delete(key, history.newest());
-        if (shouldReturnVersions) deleted.push(version);
+        if (key !== undefined) this.#delete(key, range);
       });
       if (pace.shouldYield(weightedKeyCount)) yield;
     }
-    return deleted;
+  }
+
+  /**
+   * Moves the staged changes to the index and the write buffer, and pauses so that they can be flushed. A row marks the
+   * revision as unfinished until `write` ends, and a start discards such a revision.
+   */
+  *writePiece(): Slices<void> {
+    const { index, buffer, onFirstPiece } = this.#targets;
+    if (!this.#pieces) {
+      onFirstPiece();
+      buffer.put(PRIVATE_BUCKET, PRIVATE_ROWS.unfinishedRevision, uint64Bytes(this.#main));
+      this.#pieces = { changes: new PiecedChanges(index, this.#main), leases: new Map() };
+    }
+    buffer.putRevisions(yield* this.#indexInSlices());
+    for (const { name, range, lease } of this.#changes) {
+      if (lease !== 0n) this.#pieces.leases.set(this.#pieces.changes.count, lease);
+      this.#pieces.changes.add(range ?? name);
+    }
+    this.#changes.length = this.#stagedBytes = this.#indexedCount = this.#fingerprintedCount = 0;
+    this.#index = this.#fingerprints = undefined;
+    yield;
   }
 
   /**
@@ -258,12 +268,13 @@ export class WriteTxn implements RangeView {
    * 3. The write buffer. Readers can see changes there, so it is updated in a single event-loop iteration.
    */
   write(): Slices<void> | undefined {
+    if (this.#pieces) return this.#finishPieces();
     let weightedKeyCount = 0;
     if (this.#changes.some(({ name }) => (weightedKeyCount += keyUnits(name.length)) > SLICE_CHANGES))
       return this.#writeInSlices();
     for (const change of this.#changes) {
       this.#writeToIndex(change);
-      this.#updateLease(change);
+      this.#updateLease(change.name, change.lease);
       this.#targets.buffer.putRevision(change.version, change.record);
     }
     this.#updateStats();
@@ -272,14 +283,37 @@ export class WriteTxn implements RangeView {
 
   *#writeInSlices(): Slices<void> {
     const { buffer, leases } = this.#targets;
+    const rows = yield* this.#indexInSlices();
+    yield* leases.updateInSlices(this.#eachInSlices(({ name, lease }) => this.#updateLease(name, lease)));
+    buffer.putRevisions(rows);
+    this.#updateStats();
+  }
+
+  /** The leases change last, because their readers must wait meanwhile. */
+  *#finishPieces(): Slices<void> {
+    const { buffer, leases } = this.#targets;
+    yield* this.writePiece();
+    yield* leases.updateInSlices(this.#updateLeasesOfPieces());
+    buffer.delete(PRIVATE_BUCKET, PRIVATE_ROWS.unfinishedRevision);
+    this.#updateStats();
+  }
+
+  *#updateLeasesOfPieces(): Slices<void> {
+    const { changes, leases } = must(this.#pieces);
+    for (const batch of changes.batches()) {
+      for (const { name, version } of batch) this.#updateLease(name, leases.get(version.sub) ?? 0n);
+      yield;
+    }
+  }
+
+  /** Writes the staged changes to the index, and returns their rows. */
+  *#indexInSlices(): Slices<RevisionRows> {
     const rows = new RevisionRows();
     yield* this.#eachInSlices((change) => {
       this.#writeToIndex(change);
       rows.append(change.version, change.record);
     });
-    yield* leases.updateInSlices(this.#eachInSlices((change) => this.#updateLease(change)));
-    buffer.putRevisions(rows);
-    this.#updateStats();
+    return rows;
   }
 
   *#eachInSlices(write: (change: Change) => void): Slices<void> {
@@ -301,7 +335,7 @@ export class WriteTxn implements RangeView {
     if (!version.isTombstone) cache.set(version.main, version.sub, record);
   }
 
-  #updateLease({ name, lease }: Change): void {
+  #updateLease(name: ByteString, lease: LeaseId): void {
     const { leases } = this.#targets;
     if (lease === 0n) leases.detach(name);
     else leases.attach(name, lease);
@@ -309,16 +343,20 @@ export class WriteTxn implements RangeView {
 
   #updateStats(): void {
     const { sizes, stats } = this.#targets;
-    sizes.addRows(this.#rowBytes, this.#changes.length);
+    sizes.addRows(this.#rowBytes, this.changeCount);
     stats.puts += this.#puts;
     stats.putBytes += this.#putBytes;
     stats.deletes += this.#deletes;
   }
 
-  #delete(name: ByteString, newest: KeyVersion): KeyVersion {
-    const deletion = new Deletion(name, this.#main, this.#changes.length);
-    this.#rowBytes += deletion.version.rowBytes;
+  #delete(name: ByteString, range: KeyRange | undefined): void {
+    const deletion = new Deletion(name, this.#main, this.changeCount, range);
+    this.#count(TOMBSTONE_BYTES + deletion.record.length);
     this.#changes.push(deletion);
-    return newest;
+  }
+
+  #count(rowBytes: number): void {
+    this.#rowBytes += rowBytes;
+    this.#stagedBytes += stagedBytes(1, rowBytes);
   }
 }

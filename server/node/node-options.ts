@@ -65,8 +65,10 @@ export interface NodeConfig extends LogSettings, Pick<RecoverOptions, ClusterSet
   /** How often the leader compares the hashes of finished compactions. Undefined disables the check. */
   readonly compactHashCheckMs: number | undefined;
   readonly valueCacheBytes: number;
-  /** The memory for the key index, the leases, the value cache and deletions in progress. Undefined means no limit. */
+  /** The memory for the key index and the leases. Undefined means no limit. */
   readonly dataMemoryBytes?: number | undefined;
+  /** The memory for the changes of one entry, and for the events of one revision. Undefined means no limit. */
+  readonly pieceBytes?: number | undefined;
   readonly flushLimits?: FlushLimits;
   /** The memory for the requests that wait for a rate limit. */
   readonly rateWaitBytes: number;

@@ -86,6 +86,7 @@ function machineOptions(config: NodeConfig): Omit<StateMachineOptions, "memberId
     minLeaseTtlSeconds: Math.ceil((1.5 * config.tickMs * config.electionTicks) / 1000),
     valueCacheBytes: config.valueCacheBytes,
     dataMemoryBytes: config.dataMemoryBytes,
+    pieceBytes: config.pieceBytes,
     persistLeaseCheckpoints: config.persistLeaseCheckpoints,
   };
 }

@@ -23,6 +23,7 @@ import { WorkQueue } from "../scheduling/work-queue.ts";
 import { Watchers } from "../replica/store/watchers.ts";
 import type { RetentionSpace } from "../consensus/log-retention.ts";
 import { NO_KNOWN_DAMAGE, type KnownDamage } from "../ports/known-damage.ts";
+import { markUnfinished } from "../data-dir/format-file.ts";
 import { writeStandbyMarker } from "../data-dir/safeguards/standby-marker.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients. */
@@ -70,7 +71,7 @@ export function makeStateComponents(
   const records = new RecordSource({ selfId, replica, pins, calls, clusterProgress: () => log().clusterProgress() });
   const reads = { replica, records, flusher, pins, scanPins, workQueue, stats };
   const hashing = new Hashing(reads);
-  const minRecords = config.savedIndexRecords;
+  const { savedIndexRecords: minRecords, heldEventBytes, pieceBytes } = config;
   const background = { ...reads, clock, logger, onFailure };
   const indexSaver = new IndexSaver({ ...background, knownDamage, minRecords });
   return {
@@ -80,7 +81,7 @@ export function makeStateComponents(
     flusher,
     reader: new StoreReader(replica, pins, workQueue, clock, new RecordFetcher(clock, records)),
     records,
-    watchers: new Watchers({ ...reads, clock, onFailure, heldEventBytes: config.heldEventBytes }),
+    watchers: new Watchers({ ...reads, clock, onFailure, heldEventBytes, pieceBytes }),
     hashing,
     stats,
     knownDamage,
@@ -109,6 +110,7 @@ export function makeStateComponents(
       folder,
       openStore: dependencies.openStore,
       reclaim: (bytes) => replica.store.reclaim(bytes),
+      makeRoom: () => replica.machine.mvcc.limitCache(0),
       logIdentity: recovered.logIdentity,
       machine,
       logger,
@@ -120,17 +122,25 @@ export function makeStateComponents(
   };
 }
 
-/** Returns a function that makes durable what a flush relies on: the log, and the record that there has been a standby. */
+/**
+ * Returns a function that makes durable what a flush relies on: the log, the record that there has been a standby, and
+ * the mark of an unfinished revision. That mark stays until the flush after the one that finishes the revision.
+ */
 function flushPreparation(
   { disk, folder }: NodeDependencies,
   { replica }: Recovered,
   log: () => Log,
 ): () => Promise<unknown> | undefined {
-  let isStandbyRecorded = false;
+  let [isStandbyRecorded, wasUnfinished, isMarked] = [false, false, false];
   return () => {
+    const { membership, mvcc } = replica.machine;
+    const writes: Promise<void>[] = [];
+    if (!isStandbyRecorded && membership.hasSeenStandby) writes.push(writeStandbyMarker(disk, folder));
+    isStandbyRecorded ||= membership.hasSeenStandby;
+    const needsMark = wasUnfinished || mvcc.hasUnfinishedRevision;
+    if (needsMark !== isMarked) writes.push(markUnfinished(disk, folder, needsMark));
+    [wasUnfinished, isMarked] = [mvcc.hasUnfinishedRevision, needsMark];
     const logSynced = log().syncCommitted();
-    if (isStandbyRecorded || !replica.machine.membership.hasSeenStandby) return logSynced;
-    isStandbyRecorded = true;
-    return Promise.all([logSynced, writeStandbyMarker(disk, folder)]);
+    return writes.length === 0 ? logSynced : Promise.all([logSynced, ...writes]);
   };
 }

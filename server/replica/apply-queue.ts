@@ -162,8 +162,7 @@ export class ApplyQueue {
           }
         }
         // Checked after every entry, because a tiny entry can rewrite many large values (`ignore_value`).
-        if (flusher.isOverfull || this.#options.replica.machine.indexMemory.needsFlush)
-          await this.#watchStore(flusher.flush());
+        if (flusher.isOverfull || this.#options.replica.machine.needsFlush) await this.#watchStore(flusher.flush());
         if (++entriesSinceClockCheck < ENTRIES_PER_CLOCK_CHECK) continue;
         entriesSinceClockCheck = 0;
         if (this.#batchSlice.isOver) await this.#batchSlice.next();
@@ -219,17 +218,19 @@ export class ApplyQueue {
     return this.#finish(pendingEntry, step.value);
   }
 
-  /** Finishes an entry that has yielded: fetches the records that it needs, and yields after each time slice. */
+  /** Finishes an entry that has yielded: fetches its records, flushes its pieces, and yields after each time slice. */
   async #continueApplying(
     pendingEntry: PendingEntry,
     applying: Fetching<Outcome>,
     first: IteratorResult<FetchRequest, Outcome>,
   ): Promise<void> {
+    const { replica, flusher } = this.#options;
     this.#entrySlice.start();
     let step = first;
     while (!step.done) {
       // Responses are built later, so applying never waits for the response memory budget.
       const records = typeof step.value === "object" ? await this.#fetch(pendingEntry, step.value) : undefined;
+      if (!records && replica.machine.needsFlush) await this.#watchStore(flusher.flush());
       if (!records && this.#entrySlice.isOver) await this.#entrySlice.next();
       try {
         step = applying.next(records);
@@ -238,6 +239,8 @@ export class ApplyQueue {
       }
     }
     await this.#finish(pendingEntry, step.value);
+    // Until this flush, a start would discard the pieces and write them again.
+    if (step.value.piecedChanges) await this.#watchStore(flusher.flush());
   }
 
   async #fetch({ entry }: PendingEntry, revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
@@ -294,11 +297,12 @@ export class ApplyQueue {
   #finish(pendingEntry: PendingEntry, outcome: Outcome): Promise<void> | undefined {
     const { replica, clock } = this.#options;
     const { request, nowMs } = pendingEntry;
-    const { changes, revision } = outcome;
+    const { changes, piecedChanges, revision } = outcome;
     if (request) this.#stats.apply.onApplied(request, outcome.fault, clock.monotonicMs() - nowMs);
     const { watchHub } = replica.machine;
-    if (watchHub.needsSlices(changes)) {
-      return this.#runInSlices(watchHub.notifyInSlices(changes, revision)).then(() => {
+    if (piecedChanges || watchHub.needsSlices(changes)) {
+      const work = piecedChanges ? watchHub.deferAll(revision) : watchHub.notifyInSlices(changes, revision);
+      return this.#runInSlices(work).then(() => {
         this.#respond(pendingEntry, outcome);
       });
     }

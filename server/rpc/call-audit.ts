@@ -6,7 +6,18 @@ import type { Revision } from "../base/ids.ts";
 export interface AppliedWrite {
   readonly fault: Fault | undefined;
   readonly revision: Revision;
-  readonly changes: readonly { readonly name: ByteString; readonly version: { readonly isTombstone: boolean } }[];
+  readonly changes: readonly AppliedChange[];
+  /** Takes the place of `changes` if they were too large to keep in memory. */
+  readonly piecedChanges?: { readonly count: number; batches(): Iterable<readonly AppliedChange[]> } | undefined;
+}
+
+interface AppliedChange {
+  readonly name: ByteString;
+  readonly version: { readonly isTombstone: boolean };
+}
+
+export function changeCountOf({ changes, piecedChanges }: AppliedWrite): number {
+  return piecedChanges?.count ?? changes.length;
 }
 
 /** Receives from a handler the facts about an audited call that neither its request nor its response shows. */

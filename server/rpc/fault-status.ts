@@ -45,7 +45,6 @@ export const faultStatus = {
   "request-too-large": [Code.INVALID_ARGUMENT, "etcdserver: request is too large"],
   // The message is that of grpc-go, which sends at most 2 GiB.
   "response-too-large": [Code.RESOURCE_EXHAUSTED, "grpc: trying to send message larger than max"],
-  "deletion-too-large": [Code.RESOURCE_EXHAUSTED, "etcdserver: deletion is too large"],
   // etcd's own table lists this under a client-side error by mistake, so it is returned as Unknown.
   "too-many-requests": [Code.UNKNOWN, "etcdserver: too many requests"],
   "root-user-not-exist": [Code.FAILED_PRECONDITION, "etcdserver: root user does not exist"],

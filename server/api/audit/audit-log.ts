@@ -11,8 +11,8 @@ import { KeyList, type AuditJson, type CallFields } from "./audit-json.ts";
 export interface AuditEvent {
   readonly fields: CallFields;
   readonly operation: AuditOperation | undefined;
-  /** The keys that the call changed. If there are any, they replace the writes among `requestedKeys`. */
-  readonly changes: AppliedWrite["changes"];
+  /** Set if the call has changed keys. They replace the writes among `requestedKeys`. */
+  readonly write: AppliedWrite | undefined;
   readonly requestedKeys: () => Iterable<KeyAccess>;
   /** Whether the call concerns keys that this member cannot name. It then matches every prefix. */
   readonly hasUnknownKeys: boolean;
@@ -53,17 +53,20 @@ export class AuditLog {
   }
 
   *#matchAndWrite(event: AuditEvent, filter: AuditFilter): Slices<undefined> {
-    const { fields, operation, changes } = event;
+    const { fields, operation, write: applied } = event;
     const keys = new KeyList();
     const pace = new Pace();
-    for (const { name, version } of changes) {
-      const access: KeyAccess = { action: version.isTombstone ? "delete" : "put", key: name, rangeEnd: "" };
-      if (filter.selects(access)) keys.add(access);
-      if (pace.shouldYield(filter.units)) yield;
+    for (const changes of applied?.piecedChanges?.batches() ?? [applied?.changes ?? []]) {
+      for (const { name, version } of changes) {
+        const access: KeyAccess = { action: version.isTombstone ? "delete" : "put", key: name, rangeEnd: "" };
+        if (filter.selects(access)) keys.add(access);
+        if (pace.shouldYield(filter.units)) yield;
+      }
+      if (applied?.piecedChanges) yield;
     }
-    if (changes.length === 0 || filter.selectsSomeKeys("Read")) {
+    if (!applied || filter.selectsSomeKeys("Read")) {
       for (const access of event.requestedKeys()) {
-        if ((changes.length === 0 || access.action === "read") && filter.selects(access)) keys.add(access);
+        if ((!applied || access.action === "read") && filter.selects(access)) keys.add(access);
         if (pace.shouldYield(filter.units)) yield;
       }
     }

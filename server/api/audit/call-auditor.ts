@@ -2,7 +2,7 @@ import { DomainError, type Fault } from "../../base/domain-error.ts";
 import type { AuditResult } from "../../policy/audit-line.ts";
 import type { AuditOperation } from "../../policy/policy.ts";
 import type { AuthenticateRequest, ResponseHeader } from "../../proto/gen/rpc_pb.js";
-import type { AppliedWrite, CallAudit } from "../../rpc/call-audit.ts";
+import { changeCountOf, type AppliedWrite, type CallAudit } from "../../rpc/call-audit.ts";
 import type { CallOrigin } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import type { AuditLog } from "./audit-log.ts";
@@ -37,7 +37,6 @@ const PROPOSAL_REFUSALS: ReadonlySet<string> = new Set<Fault>([
   "not-submitted",
 ]);
 
-const NO_CHANGES: AppliedWrite["changes"] = [];
 const NO_DETAILS = { revision: undefined, changed: undefined, branch: undefined, target: undefined } as const;
 const ONLY_IF_DENIED: AuditedMethod = {};
 
@@ -82,7 +81,7 @@ export class CallAuditor implements CallAudit {
 
   onApplied(write: AppliedWrite): void {
     this.#isProposalPending = false;
-    if (write.changes.length === 0) return;
+    if (changeCountOf(write) === 0) return;
     this.#write = write;
     if (!this.#method.waitsInQueue) return;
     void this.#record(undefined, undefined);
@@ -96,7 +95,7 @@ export class CallAuditor implements CallAudit {
     void this.#log.record({
       fields: { ...caller, method: this.#name, result: this.#result("Read", fault), error: fault, ...NO_DETAILS },
       operation: "Read",
-      changes: NO_CHANGES,
+      write: undefined,
       requestedKeys: () => [keyAccess("read", keys)],
       hasUnknownKeys: false,
     });
@@ -122,12 +121,12 @@ export class CallAuditor implements CallAudit {
         result,
         error,
         revision: this.#write?.revision ?? (Number(response?.header?.revision ?? 0) || undefined),
-        changed: this.#write?.changes.length,
+        changed: this.#write && changeCountOf(this.#write),
         branch: response?.succeeded === undefined ? undefined : response.succeeded ? "success" : "failure",
         target: target?.(request),
       },
       operation,
-      changes: this.#write?.changes ?? NO_CHANGES,
+      write: this.#write,
       requestedKeys: () => keys?.(request, response as never) ?? [],
       hasUnknownKeys: hasUnnamedKeys === true && (result === "Unknown" || result === "Denied"),
     });

@@ -1,7 +1,5 @@
-import { checkDeletionSize, deletesRange } from "../../apply/deletion-size.ts";
 import { checkTxnPermitted } from "../../apply/key-permissions.ts";
 import { isReadOnly } from "../../apply/txn.ts";
-import { readsRange, txnPlanBytes } from "../../apply/txn-plan-bytes.ts";
 import type { Caller } from "../../auth/caller.ts";
 import type { CallAccount } from "../../memory/call-account.ts";
 import type { Fetching } from "../../mvcc/fetching.ts";
@@ -9,7 +7,6 @@ import { readPoint } from "../../mvcc/point-read.ts";
 import { planRange, unreservedPlanBytes, VERSION_BYTES } from "../../mvcc/range-plan.ts";
 import { buildRangeResponse, type RangeWireResponse } from "../../mvcc/range-wire-response.ts";
 import type { ActivePolicy } from "../../policy/active-policy.ts";
-import type { Operation } from "../../policy/total-by-account.ts";
 import type { Node } from "../../node/node.ts";
 import type {
   CompactionResponse,
@@ -67,24 +64,17 @@ export function kvService(
       checkPut(request);
       return grow<PutResponse>(call, { put: request });
     },
-    async deleteRange(request, call) {
+    deleteRange(request, call) {
       refuseOnLearner(node);
       checkDeleteRange(request);
-      const checked = deletesRange(request)
-        ? await prepareMemory(node, access, call, { case: "requestDeleteRange", value: request })
-        : call;
-      return write<DeleteRangeResponse>(node, access, checked, { deleteRange: request });
+      return write<DeleteRangeResponse>(node, access, call, { deleteRange: request });
     },
     async txn(request, call) {
       refuseOnLearner(node);
       const check = node.read(checkTxn(request, limits.maxTxnOps), call);
       if (check) await check;
       if (isReadOnly(request)) return timedReadTxn(node, access, call, request);
-      const checked =
-        deletesRange(request) || readsRange(request)
-          ? await prepareMemory(node, access, call, { case: "requestTxn", value: request })
-          : call;
-      return grow<TxnResponse>(checked, { txn: request });
+      return grow<TxnResponse>(call, { txn: request });
     },
     async compact(request, context) {
       refuseOnLearner(node);
@@ -95,31 +85,6 @@ export function kvService(
       return response;
     },
   };
-}
-
-/**
- * Reserves the plans of a write's ranges, and rejects a deletion that needs more memory than the member has free. The
- * errors reveal the number of keys, so a caller without permission for the request gets a permission error instead.
- * Returns the context for the write.
- */
-async function prepareMemory(
-  node: Node,
-  access: Access,
-  context: CallContext,
-  operation: Extract<Operation, { case: "requestDeleteRange" | "requestTxn" }>,
-): Promise<CallContext> {
-  const call = access.shareChecks(context);
-  const caller = access.isEnabled ? await access.requireCaller(call) : undefined;
-  try {
-    if (operation.case === "requestTxn") {
-      const planBytes = await node.read(txnPlanBytes(node.machine.mvcc.index, operation.value), call);
-      await node.reserveMemory(call, planBytes);
-    }
-    await node.read(checkDeletionSize(node.machine, operation.value), call);
-    return call;
-  } catch (error) {
-    throw (caller && access.findDenial(call, caller, operation)) ?? error;
-  }
 }
 
 /** Runs a range read and records its duration. */

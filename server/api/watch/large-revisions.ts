@@ -1,6 +1,7 @@
+import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
 import { sharedRevisionCopy } from "../../mvcc/history-events.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import { EVENT_OBJECT_BYTES, totalEventBytes } from "./watch-bytes.ts";
+import { totalEventBytes } from "./watch-bytes.ts";
 
 /** The streams that have queued each in-memory copy of a large revision. */
 const streamsByCopy = new WeakMap<object, Set<LargeRevisions>>();

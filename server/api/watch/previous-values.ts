@@ -34,6 +34,8 @@ export interface PendingEvents {
   readonly history: HistoryHold;
   /** The events up to this revision may lack their previous values. */
   readonly optionalRevision: Revision;
+  /** Whether a group may end within a revision, because the watcher takes fragments. */
+  readonly maySplit?: boolean;
 }
 
 /** A group, the number of bytes that could not be reserved for it, or "compacted" if a previous value is gone. */
@@ -60,8 +62,8 @@ export class PreviousValues {
   }
 
   /**
-   * Returns the next group of events, starting at `events[from]`, with `prev_kv` added. A group always consists of
-   * whole revisions. `prev_kv` is the key's value at the revision before the event. It stays absent if the event created
+   * Returns the next group of events, starting at `events[from]`, with `prev_kv` added. Without `maySplit`, a
+   * group consists of whole revisions. `prev_kv` is the key's value at the revision before the event. It stays absent if the event created
    * the key, or if it is optional and that revision is compacted.
    *
    * `tryReserve` is called to reserve memory for the result. If it returns false, no values are read and the required
@@ -104,7 +106,7 @@ export class PreviousValues {
   }
 
   *#loadGroup(
-    { events, history: { oldestRevision }, optionalRevision }: PendingEvents,
+    { events, history: { oldestRevision }, optionalRevision, maySplit }: PendingEvents,
     tryReserve: (bytes: number) => boolean,
     from: number,
     holds: SharedEvent[],
@@ -115,7 +117,7 @@ export class PreviousValues {
     for (let index = from; index < events.length; index++) {
       const event = must(events[index]);
       const isFull = bytes >= GROUP_BYTES || versions.length >= SLICE_EVENTS;
-      if (isFull && event.kv?.modRevision !== events[index - 1]?.kv?.modRevision) break;
+      if (isFull && (maySplit || event.kv?.modRevision !== events[index - 1]?.kv?.modRevision)) break;
       const revision = Number(event.kv?.modRevision);
       if (revision <= oldestRevision && revision > optionalRevision && !isCreation(event)) return "compacted";
       const version = previousVersion(mvcc, event, oldestRevision);

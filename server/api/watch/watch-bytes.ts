@@ -1,16 +1,10 @@
 import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
 
-/**
- * The memory overhead of an event's JavaScript objects. `totalEventBytes` excludes it, because watchers share these
- * objects, except when they catch up from history.
- */
-export const EVENT_OBJECT_BYTES = 300;
-
 /** A list with at least this many events may be sent to many watchers, so its size is computed once and cached. */
 const MIN_CACHED_EVENTS = 16;
 const cachedBytes = new WeakMap<readonly Event[], number>();
 
-/** Estimates the memory, in bytes, that queued watch events use. */
+/** Estimates the memory, in bytes, that queued watch events use without `EVENT_OBJECT_BYTES`. */
 export function totalEventBytes(events: readonly Event[]): number {
   const cached = events.length < MIN_CACHED_EVENTS ? undefined : cachedBytes.get(events);
   if (cached !== undefined) return cached;

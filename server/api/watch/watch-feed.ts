@@ -3,6 +3,7 @@ import { DomainError } from "../../base/domain-error.ts";
 import { Fifo } from "../../base/fifo.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { Node } from "../../node/node.ts";
+import type { StoredRevision } from "../../replica/store/stored-revision.ts";
 import type { WatchSink } from "../../replica/store/watch-sink.ts";
 import type { WatchHandle } from "../../replica/store/watchers.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
@@ -71,6 +72,8 @@ export class WatchFeed {
   readonly #unsubscribe: () => void;
   readonly #queue = new Fifo<Event>();
   #queuedBytes = 0;
+  /** The events that follow the queued ones. */
+  #stored: StoredRevision | undefined;
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
@@ -79,10 +82,12 @@ export class WatchFeed {
     this.#unsubscribe = node.state.authChanges.subscribe(() => this.#notify());
     const sink: WatchSink = {
       deliver: (events) => {
-        for (const event of events) this.#queue.push(event);
-        this.#queuedBytes += totalEventBytes(events);
-        this.#notify();
+        this.#enqueue(events);
         return this.#queuedBytes < MAX_QUEUED_BYTES;
+      },
+      deliverStored: (events) => {
+        this.#stored = events;
+        this.#notify();
       },
       onCompacted: () => {
         this.fail(new DomainError("compacted"));
@@ -90,7 +95,7 @@ export class WatchFeed {
       onUnreadable: () => {
         this.fail(new DomainError("damaged"));
       },
-      isReady: () => this.#queuedBytes < MAX_QUEUED_BYTES / 2,
+      isReady: () => !this.#stored && this.#queuedBytes < MAX_QUEUED_BYTES / 2,
     };
     const target = { key: key.slice(), rangeEnd: rangeEnd.slice(), noPut: false, noDelete: false };
     this.#handle = node.watch(target, from, sink);
@@ -106,6 +111,11 @@ export class WatchFeed {
         this.#queuedBytes -= totalEventBytes([event]);
         return event;
       }
+      if (this.#stored) {
+        this.#enqueue(await this.#stored.nextPart());
+        if (this.#stored.isDone) this.#stored = undefined;
+        continue;
+      }
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
@@ -120,6 +130,12 @@ export class WatchFeed {
   close(): void {
     this.#unsubscribe();
     this.#handle.remove();
+  }
+
+  #enqueue(events: readonly Event[]): void {
+    for (const event of events) this.#queue.push(event);
+    this.#queuedBytes += totalEventBytes(events);
+    this.#notify();
   }
 
   #notify(): void {

@@ -9,8 +9,8 @@ const EVENT_OVERHEAD_BYTES = 8;
 const SLICE_EVENTS = 1000;
 
 /**
- * Splits a watch response into fragments smaller than `maxBytes`. All but the last have the `fragment` flag set. A
- * single large event is not split.
+ * Splits a watch response into fragments smaller than `maxBytes`. All but the last have the `fragment` flag set, and
+ * the last keeps that of the response. A single large event is not split.
  */
 export function* splitFragments(response: WatchResponse, maxBytes: number): Slices<readonly WatchResponse[]> {
   const fragments: WatchResponse[] = [];
@@ -31,6 +31,6 @@ export function* splitFragments(response: WatchResponse, maxBytes: number): Slic
     events.push(event);
     bytes += size;
   }
-  finish(false);
+  finish(response.fragment);
   return fragments;
 }

@@ -2,6 +2,7 @@ import { create } from "@bufbuild/protobuf";
 import type { RequestKeyRange } from "../../auth/permission-ranges.ts";
 import { Fifo } from "../../base/fifo.ts";
 import type { Revision } from "../../base/ids.ts";
+import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Node } from "../../node/node.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
@@ -11,11 +12,12 @@ import {
   type WatchCreateRequest,
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
+import type { StoredRevision } from "../../replica/store/stored-revision.ts";
 import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "../header.ts";
 import { HistoryHold } from "./history-hold.ts";
 import { WatchBacklog } from "./watch-backlog.ts";
-import { totalEventBytes, EVENT_OBJECT_BYTES } from "./watch-bytes.ts";
+import { totalEventBytes } from "./watch-bytes.ts";
 import { WatchBatcher } from "./watch-batcher.ts";
 import {
   MAX_MERGED_BYTES,
@@ -47,10 +49,18 @@ interface QueuedEvents {
   readonly history: HistoryHold | undefined;
   /** The number of control responses that had been queued before this response. */
   readonly controlResponsesBefore: number;
+  /** Set if the events are read when they are sent. The run is then empty. */
+  readonly stored?: StoredRevision;
 }
 
 type QueueItem =
-  QueuedEvents | { readonly queueState: undefined; readonly history?: undefined; readonly response: WatchResponse };
+  | QueuedEvents
+  | {
+      readonly queueState: undefined;
+      readonly history?: undefined;
+      readonly stored?: undefined;
+      readonly response: WatchResponse;
+    };
 
 /** Events from several revisions of history that will be sent as one response. */
 interface HistoryBatch {
@@ -154,6 +164,9 @@ export class WatchQueue {
   #progressCount = 0;
   /** The number of those that are still in the queue. */
   #queuedProgressCount = 0;
+  #storedCount = 0;
+  /** A response that has left the queue, and is sent next. */
+  #urgent: QueueItem | undefined;
   #isSending = false;
   #isClosed = false;
 
@@ -172,7 +185,8 @@ export class WatchQueue {
 
   /** Whether the queue has enough free capacity to make reading history worthwhile. */
   get isReadyForHistory(): boolean {
-    return this.#queuedBytes + this.#historyBytes < MAX_QUEUED_BYTES / 2 && !this.#backlog.isWaiting;
+    const hasRoom = this.#queuedBytes + this.#historyBytes < MAX_QUEUED_BYTES / 2;
+    return hasRoom && !this.#backlog.isWaiting && this.#storedCount === 0;
   }
 
   /** Checks whether the memory allows these events to be queued. */
@@ -229,6 +243,16 @@ export class WatchQueue {
     this.#historyBytes += bytes;
     historyBatch.revisions++;
     historyBatch.headerRevision = revision;
+  }
+
+  /** Queues a revision whose events are read when they are sent. */
+  pushStored(queueState: WatcherQueueState, stored: StoredRevision, revision: Revision): void {
+    if (this.#isClosed) return;
+    const run = new EventRun(undefined, [], revision);
+    const history = queueState.wantsPrevKv ? HistoryHold.take(this.#options.node) : undefined;
+    queueState.lastQueued = undefined;
+    this.#storedCount++;
+    this.#enqueue({ queueState, run, history, stored, controlResponsesBefore: this.#controlCount }, run.bytes, 0);
   }
 
   /** Starts a history scan, in which the watcher catches up. Its events are merged into few responses. */
@@ -292,6 +316,14 @@ export class WatchQueue {
     this.#dropProgress(queueState);
     if (!queueState.isCancelled) this.cancelWatcher(queueState);
     this.#options.onAbandoned(queueState, reason);
+    if (!this.#sender.isWithinRevision) return;
+    // After a fragment, etcd's Go client drops the responses of other watchers until this one has ended.
+    this.#queue.retain((item) => {
+      if (this.#urgent || item.queueState || !item.response.canceled || item.response.watchId !== queueState.id)
+        return true;
+      this.#urgent = item;
+      return false;
+    });
   }
 
   /** Drops the progress responses that would tell a watcher's client that it has received the dropped events. */
@@ -321,6 +353,7 @@ export class WatchQueue {
   /** Frees what a response has held, once it has left the queue, whether it was sent or dropped. */
   #release(item: QueueItem): void {
     item.history?.release();
+    if (item.stored) this.#storedCount--;
     if (item.queueState && item.run.exceedsResponseLimits) this.#backlog.large.remove(item.run.events());
   }
 
@@ -408,6 +441,9 @@ export class WatchQueue {
   }
 
   #takeNext(): QueueItem | undefined {
+    const urgent = this.#urgent;
+    this.#urgent = undefined;
+    if (urgent) return urgent;
     for (;;) {
       const queueState = this.#queue.peek()?.queueState;
       if (!queueState || queueState.isCancelled || this.#options.checkPermission(queueState)) return this.#queue.take();
@@ -435,7 +471,9 @@ export class WatchQueue {
       this.#stats.sentEvents += length;
       const { machine, stats } = this.#options.node;
       const onSent = machine.compatibility.hasLatencyMetrics ? stats.startSending(length) : undefined;
-      const sending = this.#sender.send(response, bytes, queueState, head.history);
+      const sending = head.stored
+        ? this.#sender.sendStored(response, head.stored, head.queueState, head.history)
+        : this.#sender.send(response, bytes, queueState, head.history);
       if (sending) this.#backlog.onBlocked();
       const outcome = sending && (await sending);
       onSent?.();

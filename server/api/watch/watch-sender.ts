@@ -1,10 +1,12 @@
 import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import type { CallAccount } from "../../memory/call-account.ts";
+import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
 import type { Node } from "../../node/node.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
 import { watchResponseSize } from "../../proto/watch-codec.ts";
+import { PART_BYTES, type StoredRevision } from "../../replica/store/stored-revision.ts";
 import type { StreamCall } from "../../rpc/service.ts";
 import type { HistoryHold } from "./history-hold.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
@@ -26,7 +28,7 @@ export interface WatchResponseOptions {
   readonly pastStartRevision: Revision;
 }
 
-/** The reason why a watcher cannot get its events: a previous value is missing, or the error says that they cannot fit. */
+/** The reason why a watcher cannot get its events: a record is missing, or the error says that they cannot fit. */
 export type MissingValue = "unreadable" | "compacted" | DomainError;
 
 export interface WatchSenderOptions {
@@ -44,7 +46,11 @@ export interface WatchSenderOptions {
 export class WatchSender {
   readonly #options: WatchSenderOptions;
   readonly #memory: CallAccount | undefined;
+  /** The memory of the events that have been read from the store. It stays reserved while their response waits for more. */
+  #storedBytes = 0;
   #isClosed = false;
+  /** Whether the last response with events was a fragment that another must follow. */
+  isWithinRevision = false;
 
   constructor(options: WatchSenderOptions) {
     this.#options = options;
@@ -70,8 +76,19 @@ export class WatchSender {
     if (responseOptions?.wantsFragments || isLargeResponse(response) || !hasRoom)
       return this.#thenRelease(this.#sendReserved(response, bytes, responseOptions));
     if (call.send(response)) return undefined;
-    memory?.holdResponse(bytes);
+    this.#hold(bytes);
     return this.#thenRelease(call.drained());
+  }
+
+  /** Like `send`, for events that are still in the store. A watcher that takes fragments needs memory for only one part. */
+  sendStored(
+    response: WatchResponse,
+    stored: StoredRevision,
+    responseOptions: WatchResponseOptions,
+    history: HistoryHold | undefined,
+  ): Promise<MissingValue | void> {
+    const sending = this.#sendStored(response, stored, responseOptions, history).catch(toMissingValue);
+    return this.#thenRelease(sending.finally(() => (this.#storedBytes = 0)));
   }
 
   close(): void {
@@ -89,7 +106,35 @@ export class WatchSender {
       if (error instanceof DomainError && error.fault === "response-too-large") return error;
       throw error;
     } finally {
-      this.#memory?.holdResponse(0);
+      this.#hold(0);
+    }
+  }
+
+  async #sendStored(
+    response: WatchResponse,
+    stored: StoredRevision,
+    responseOptions: WatchResponseOptions,
+    history: HistoryHold | undefined,
+  ): Promise<MissingValue | void> {
+    while (!stored.isDone) {
+      this.#storedBytes = 0;
+      await this.#waitForMemory(responseOptions.wantsFragments ? PART_BYTES : stored.bytes);
+      const events: Event[] = [];
+      while (!stored.isDone && !(responseOptions.wantsFragments && events.length > 0)) {
+        if (this.#isFinished) return;
+        events.push(...(await stored.nextPart()));
+      }
+      const bytes = totalEventBytes(events);
+      this.#storedBytes = bytes + events.length * EVENT_OBJECT_BYTES;
+      this.#hold(0);
+      this.#options.node.stats.watches.sentEvents += events.length;
+      const missing = await this.send(
+        { ...response, events, fragment: !stored.isDone },
+        bytes,
+        responseOptions,
+        history,
+      );
+      if (missing) return missing;
     }
   }
 
@@ -111,16 +156,18 @@ export class WatchSender {
     responseOptions: WatchResponseOptions,
     history: HistoryHold,
   ): Promise<MissingValue | void> {
-    const pending = { events: response.events, history, optionalRevision: responseOptions.pastStartRevision };
+    const { pastStartRevision: optionalRevision, wantsFragments: maySplit } = responseOptions;
+    const pending = { events: response.events, history, optionalRevision, maySplit };
     const previousValues = PreviousValues.of(this.#options.node);
     const load = (tryReserve: (bytes: number) => boolean, from: number) => {
       const result = previousValues.load(pending, tryReserve, from);
-      return result instanceof Promise ? result.catch(unlessDamaged) : result;
+      return result instanceof Promise ? result.catch(toMissingValue) : result;
     };
     let events: Event[] = [];
     let bytes = 0;
-    const flush = (): Promise<void> | undefined => {
-      const part = { ...response, events };
+    const flush = (next: Event | undefined): Promise<void> | undefined => {
+      const fragment = next ? next.kv?.modRevision === events.at(-1)?.kv?.modRevision : response.fragment;
+      const part = { ...response, events, fragment };
       [events, bytes] = [[], 0];
       return part.events.length > 0 ? this.#sendParts(part, responseOptions) : undefined;
     };
@@ -129,28 +176,28 @@ export class WatchSender {
       while (typeof group === "number") {
         // Send the pending events first. Streams that keep their reservations while they wait for more memory could
         // deadlock.
-        await flush();
+        await flush(response.events[from]);
         await this.#waitForMemory(group);
         if (this.#isFinished) return;
         group = await load(() => true, from);
       }
       if (typeof group === "string") {
-        await flush();
+        await flush(response.events[from]);
         return group;
       }
       from += group.events.length;
       try {
         for (const revisionEvents of byRevision(group.events)) {
           const additionalBytes = totalEventBytes(revisionEvents);
-          if (bytes + additionalBytes > MAX_MERGED_BYTES) await flush();
+          if (bytes + additionalBytes > MAX_MERGED_BYTES) await flush(revisionEvents[0]);
           for (const event of revisionEvents) events.push(event);
           bytes += additionalBytes;
         }
-        if (from === response.events.length || bytes > MAX_MERGED_BYTES) await flush();
+        if (from === response.events.length || bytes > MAX_MERGED_BYTES) await flush(response.events[from]);
       } finally {
         group.release();
       }
-      this.#memory?.holdResponse(bytes);
+      this.#hold(bytes);
     }
   }
 
@@ -161,6 +208,7 @@ export class WatchSender {
     for (const part of parts) {
       const message = isLargeResponse(part) ? await encodeLargeResponse(node, part) : part;
       if (this.#isFinished) return;
+      this.isWithinRevision = part.fragment;
       if (!call.send(message)) await call.drained();
     }
   }
@@ -180,14 +228,19 @@ export class WatchSender {
   }
 
   async #waitForMemory(bytes: number): Promise<void> {
-    this.#memory?.holdResponse(0);
+    this.#hold(0);
     await this.#memory?.reserveResponse(bytes);
+  }
+
+  #hold(bytes: number): void {
+    this.#memory?.holdResponse(this.#storedBytes + bytes);
   }
 }
 
-function unlessDamaged(error: unknown): "unreadable" {
-  if (!(error instanceof DomainError && error.fault === "damaged")) throw error;
-  return "unreadable";
+function toMissingValue(error: unknown): "unreadable" | "compacted" {
+  if (error instanceof DomainError && error.fault === "compacted") return "compacted";
+  if (error instanceof DomainError && error.fault === "damaged") return "unreadable";
+  throw error;
 }
 
 /** Yields the events grouped by revision. */

@@ -3,6 +3,7 @@ import type { Revision } from "../../base/ids.ts";
 import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
+import type { StoredRevision } from "../../replica/store/stored-revision.ts";
 import type { WatchSink } from "../../replica/store/watch-sink.ts";
 import type { WatchHandle } from "../../replica/store/watchers.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
@@ -78,6 +79,13 @@ export class Watcher implements WatchSink {
       source === "history" && this.#wantsPreviousValues ? this.#owner.previousValueBytes(events) : 0;
     this.#counted.countEvents(totalEventBytes(events) + previousBytes, source);
     return this.#queue.hasCapacity && (source === "live" || this.#counted.mayReadHistory);
+  }
+
+  deliverStored(events: StoredRevision, revision: Revision, headerRevision: Revision): void {
+    this.resumeRevision = revision + 1;
+    this.hasRecentResponse = true;
+    this.#queue.pushStored(this.queueState, events, headerRevision);
+    this.#counted?.countEvents(events.bytes, "history");
   }
 
   /** Stops counting this watcher against the policy's limits. */

@@ -2,6 +2,8 @@ import { basename, join } from "node:path";
 import { scanRows } from "../../data-dir/restore/read-stopped-member.ts";
 import { restoreRows, type RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
 import { ALL_BUCKETS } from "../../backend/buckets.ts";
+import type { StoreScan } from "../../backend/store.ts";
+import { discardUnfinishedRevision } from "../../data-dir/store/discard-unfinished-revision.ts";
 import { storeFolders } from "../../data-dir/store/store-folders.ts";
 import { nodeDisk } from "../../host/disk/node-disk.ts";
 import { rejectMissingLog } from "../../host/leveldb/leveldown-damage.ts";
@@ -35,11 +37,13 @@ export async function restoreStoreCopy(path: string, storeFolder: string, target
     await rejectMissingLog(storeFolder);
     await withScratchFolder(target.folder.root, async (scratch) => {
       const store = await cloneStore(storeFolder, join(scratch, "store"), ({ tables }) => tables);
-      const scan = store.scan(ALL_BUCKETS);
+      let scan: StoreScan | undefined;
       try {
+        await discardUnfinishedRevision(store);
+        scan = store.scan(ALL_BUCKETS);
         await restoreRows(target, scanRows(scan), path);
       } finally {
-        await scan.close();
+        await scan?.close();
         await store.close();
       }
     });

@@ -11,6 +11,7 @@ import type { Revision } from "../../base/ids.ts";
 import { runToCompletion } from "../../base/slices.ts";
 import { MACHINE_OPTIONS } from "../stopped-member/entry-applier.ts";
 import { readIndexPage } from "../../mvcc/index-page.ts";
+import { discardUnfinishedRevision } from "../store/discard-unfinished-revision.ts";
 import { pageRange, readSavedIndexHeader } from "../store/saved-index.ts";
 import { LostRecordReader, type LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";
@@ -40,6 +41,7 @@ export async function loadSurvivors(
   lostRows: readonly DamagedRows[],
 ): Promise<Survivors> {
   for (const rows of lostRows) checkSalvageable(rows);
+  await discardUnfinishedRevision(copy);
   const names = [META.finishedCompactRevision, META.consistentIndex];
   const [compactedRow, indexRow] = await copy.getMany(names.map((name) => bucketKey("meta", name)));
   const lostMeta = lostRows.find((rows) => touches(rows, "meta"));

@@ -1,5 +1,5 @@
 import type { StateMachine } from "../../apply/state-machine.ts";
-import { rowKey } from "../../backend/revision.ts";
+import { rowKey, type RevisionKey } from "../../backend/revision.ts";
 import type { RowStore } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import { runToCompletion } from "../../base/slices.ts";
@@ -40,13 +40,18 @@ export class EntryApplier {
     this.confState = options.confState;
   }
 
-  /** Applies an entry's request, and treats a membership change as an empty entry. An entry that fails changes nothing. */
+  /**
+   * Applies an entry's request, and treats a membership change as an empty entry. An entry that fails changes nothing,
+   * apart from the pieces that it has written.
+   */
   async apply(entry: Entry): Promise<void> {
     const { machine } = this.#options;
     const request = hasRequest(entry) ? decodeEntryRequest(entry.data) : undefined;
     const steps = machine.apply(entry, request, { nowMs: 0, hasWaitingRequest: false });
-    for (let step = steps.next(); !step.done;)
-      step = steps.next(typeof step.value === "object" ? await this.#read(step.value.map(rowKey)) : undefined);
+    for (let step = steps.next(); !step.done;) {
+      if (machine.needsFlush) await this.flush();
+      step = steps.next(typeof step.value === "object" ? await this.#read(step.value) : undefined);
+    }
   }
 
   async flushIfFull(): Promise<void> {
@@ -61,8 +66,9 @@ export class EntryApplier {
     machine.buffer.onFlushed();
   }
 
-  async #read(keys: readonly Uint8Array[]): Promise<readonly Uint8Array[]> {
+  async #read(revisions: readonly RevisionKey[]): Promise<readonly Uint8Array[]> {
     const { store, recordsOf } = this.#options;
+    const keys = revisions.map(rowKey);
     const rows = (await store.getMany(keys)).map((row) => must(row, "every record in the index exists in the store"));
     return recordsOf ? recordsOf(keys, rows) : rows;
   }

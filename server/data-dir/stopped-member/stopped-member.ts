@@ -14,9 +14,13 @@ import { checkLogPositions } from "../safeguards/data-verdict.ts";
 import { hasEtcdDatabase } from "../safeguards/etcd-guard.ts";
 import { readStoreIdentity, separateWalFolder, type StoreIdentity } from "../safeguards/identity-marker.ts";
 import { inspectData } from "../safeguards/inspect-data.ts";
+import { discardUnfinishedRevision } from "../store/discard-unfinished-revision.ts";
 import { loadStore } from "../store/load-store.ts";
 import { newestStoreFolder } from "../store/store-folders.ts";
 import { EntryApplier, MACHINE_OPTIONS } from "./entry-applier.ts";
+
+/** The memory for the changes of one entry. A Job that backs up a volume may have little more. */
+const PIECE_BYTES = 16 * 1024 * 1024;
 
 /** The files of a member that is not running. A restore, a backup, a promotion and a salvage only read them. */
 export interface StoppedMember {
@@ -53,7 +57,7 @@ export async function findStoppedMember(disk: Disk, root: string): Promise<Stopp
  * because a restore replaces the members. The writes are not synced.
  */
 export async function openStoppedMember(member: StoppedMember, copy: Store): Promise<MemberData> {
-  const machine = new StateMachine(MACHINE_OPTIONS);
+  const machine = new StateMachine({ ...MACHINE_OPTIONS, pieceBytes: PIECE_BYTES });
   const failure = await applyLog(member, copy, machine);
   const divergence = divergenceOf(member, machine);
   if (divergence === undefined) return { machine, problem: failure };
@@ -87,6 +91,7 @@ async function applyLog(member: StoppedMember, store: Store, machine: StateMachi
     await applier.flushIfFull();
   }
   await applier.flush();
+  if (failure) await discardUnfinishedRevision(store);
   return failure;
 }
 

@@ -2,9 +2,12 @@ import type { Store, StoreRow } from "../../backend/store.ts";
 import type { RecoveredState } from "../../apply/state-loader.ts";
 import type { StateMachine } from "../../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../backend/buckets.ts";
-import { decodeRevision, encodeRevision } from "../../backend/revision.ts";
+import { decodeRevision, firstRowKey } from "../../backend/revision.ts";
+import { must } from "../../base/assert.ts";
+import type { Revision } from "../../base/ids.ts";
 import { runToCompletion, type Slices } from "../../base/slices.ts";
 import { forEachRow } from "../../backend/read-ahead.ts";
+import { discardUnfinishedRevision } from "./discard-unfinished-revision.ts";
 import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
 
 export interface LoadOptions {
@@ -16,13 +19,14 @@ export interface LoadOptions {
 /**
  * Loads a store's rows into a new state machine: first Kvorum's private rows, then etcd's buckets. If the store holds a
  * usable saved copy of the key index, that copy is loaded instead of the records that it covers. Throws an
- * ExplainedError if the index does not fit in memory.
+ * ExplainedError if the index does not fit in memory. It changes the store only to discard an unfinished revision.
  */
 export async function loadStore(
   store: Store,
   machine: StateMachine,
   { run = runToCompletion, usesSavedIndex = true }: LoadOptions = {},
 ): Promise<RecoveredState> {
+  const unfinishedRevision = await discardUnfinishedRevision(store);
   const loader = machine.loader();
   const [finishedCompactionRow] = await store.getMany([bucketKey("meta", META.finishedCompactRevision)]);
   const compactedRevision = (finishedCompactionRow && decodeRevision(finishedCompactionRow)?.main) ?? -1;
@@ -32,16 +36,18 @@ export async function loadStore(
   };
   await forEachRow(store, PRIVATE_ROWS, loadRow);
   const savedIndex = usesSavedIndex ? await usableSavedIndex(store) : undefined;
-  if (!savedIndex) {
-    await forEachRow(store, ALL_BUCKETS, loadRow);
-    return run(loader.finish());
+  if (savedIndex) {
+    await forEachRow(store, pageRange(savedIndex), ([, page]) => {
+      loader.loadIndexPage(page);
+      loader.checkMemory(compactedRevision);
+    });
   }
-  await forEachRow(store, pageRange(savedIndex), ([, page]) => {
-    loader.loadIndexPage(page);
-    loader.checkMemory(compactedRevision);
-  });
-  const laterRecords = bucketRange("key", encodeRevision(savedIndex.revision + 1, 0, false));
-  await forEachRow(store, { from: ALL_BUCKETS.from, to: bucketRange("key").from }, loadRow);
-  await forEachRow(store, { from: laterRecords.from, to: ALL_BUCKETS.to }, loadRow);
+  const records = bucketRange("key");
+  const from = savedIndex ? firstRowKey(savedIndex.revision + 1) : records.from;
+  // The scans of a store that only collects its writes still return the discarded records.
+  const to = unfinishedRevision === undefined ? records.to : firstRowKey(unfinishedRevision);
+  await forEachRow(store, { from: ALL_BUCKETS.from, to: records.from }, loadRow);
+  await forEachRow(store, { from, to }, loadRow);
+  await forEachRow(store, { from: must(records.to), to: ALL_BUCKETS.to }, loadRow);
   return run(loader.finish(savedIndex));
 }

@@ -6,7 +6,7 @@ import { DomainError } from "../../base/domain-error.ts";
 import type { Revision } from "../../base/ids.ts";
 import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../mvcc/hash.ts";
 import { unlessUnreadable } from "../../ports/damage-error.ts";
-import { encodeRevision } from "../../backend/revision.ts";
+import { recordRange } from "../../backend/revision.ts";
 import { NodeStats } from "../node-stats.ts";
 import type { Pins } from "../../base/pins.ts";
 import { INTERNAL_CONTEXT, type RequestContext } from "../proposals.ts";
@@ -112,8 +112,7 @@ export class Hashing {
     const { machine } = replica;
     const keep = await workQueue.run(machine.mvcc.buildKeepSet(point), pace);
     await flusher.flush();
-    const { from } = bucketRange("key");
-    const to = bucketRange("key", encodeRevision(point.revision + 1, 0, false)).from;
+    const range = recordRange(0, point.revision);
     return retryAbortedScan(async () => {
       if (replica.machine !== machine) return undefined;
       const hash = new HashKv({ ...point, keep });
@@ -122,7 +121,7 @@ export class Hashing {
         if (isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
         else hash.row(key, value);
       };
-      await this.#scanRows(replica.store.scan({ from, to }, { keepsPointers: true }), context, onRow, pace);
+      await this.#scanRows(replica.store.scan(range, { keepsPointers: true }), context, onRow, pace);
       return hash.result();
     });
   }
@@ -137,7 +136,8 @@ export class Hashing {
     const hash = new BackendHash();
     for (const bucket of BUCKETS) {
       hash.bucket(bucket);
-      await this.#scanRows(this.#options.replica.store.scan(bucketRange(bucket)), context, (storeKey, value) => {
+      const range = bucket === "key" ? recordRange(0, this.#options.flusher.flushedRevision) : bucketRange(bucket);
+      await this.#scanRows(this.#options.replica.store.scan(range), context, (storeKey, value) => {
         hash.row(splitBucketKey(storeKey).key, value);
       });
     }

@@ -1,6 +1,5 @@
-import { bucketRange } from "../../backend/buckets.ts";
 import { readAhead, type ReadAheadOptions } from "../../backend/read-ahead.ts";
-import { decodeRevision, rowKey, type RevisionKey } from "../../backend/revision.ts";
+import { decodeRevision, recordRange, rowKey, type RevisionKey } from "../../backend/revision.ts";
 import type { Store, StoreRow, StoreScan } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
@@ -39,7 +38,7 @@ export class RecordRows {
 
   constructor(options: RecordRowsOptions) {
     this.#options = options;
-    this.#scan = options.store.scan(bucketRange("key"));
+    this.#scan = options.store.scan(recordRange(0, options.lastRevision));
   }
 
   /** Yields all rows in order. Rejects with the store's error if a record is neither readable nor on a peer. */

@@ -45,6 +45,8 @@ export interface SnapshotInstallerOptions {
   /** Identifies the log that the new store will belong to. */
   readonly logIdentity: LogIdentity;
   readonly machine: StateMachineOptions;
+  /** Called before a second key index is built. */
+  readonly makeRoom?: () => void;
   readonly workQueue: WorkQueue;
   readonly logger: Logger;
   /** Tracks the reads in progress. Each read holds a pin, and the old store stays open until its pins are released. */
@@ -70,11 +72,18 @@ export class SnapshotInstaller {
    * received store is loaded from disk.
    */
   #loaded: { readonly folder: string; readonly loader: ImportLoader } | undefined;
+  /** The state that is being loaded from a received store. */
+  #loading: StateMachine | undefined;
   #nextFileNumber = 0;
 
   constructor(options: SnapshotInstallerOptions) {
     this.#options = options;
     this.#stats = options.stats ?? new NodeStats();
+  }
+
+  /** The state of a snapshot that has not replaced the member's own yet. */
+  get incomingMachine(): StateMachine | undefined {
+    return this.#loading ?? this.#loaded?.loader.machine;
   }
 
   /**
@@ -89,6 +98,7 @@ export class SnapshotInstaller {
     const file = join(folder.snapshots, `${name}.snap.db`);
     const newFolder = join(folder.snapshots, `store-${name}`);
     this.#stats.catchUp.begin("ReceivingSnapshot");
+    this.#options.makeRoom?.();
     try {
       await this.#importSnapshot(newFolder, file, metadata, this.#trackBody(body), onProgress);
       stop();
@@ -157,6 +167,7 @@ export class SnapshotInstaller {
     )
       machine.indexMemory.setCausedNoSpaceAlarm(true);
     replica.machine = machine;
+    this.#loading = undefined;
     replica.store = store;
     replica.storeFolder = targetFolder;
     replica.confState = confState;
@@ -169,11 +180,11 @@ export class SnapshotInstaller {
     const { machine: options, workQueue } = this.#options;
     const loaded = this.#loaded;
     if (loaded?.folder === newFolder) {
-      this.#loaded = undefined;
+      [this.#loading, this.#loaded] = [loaded.loader.machine, undefined];
       await workQueue.run(loaded.loader.finish());
       return loaded.loader.machine;
     }
-    const machine = new StateMachine(options);
+    const machine = (this.#loading = new StateMachine(options));
     this.#stats.catchUp.begin("LoadingStore");
     const onLoaded = this.#trackProgress("LoadingStore", "loading database snapshot");
     const metered = meteredStore(store, (_, bytes) => onLoaded(bytes));

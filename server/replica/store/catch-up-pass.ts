@@ -1,24 +1,22 @@
-import { bucketRange } from "../../backend/buckets.ts";
-import { encodeRevision } from "../../backend/revision.ts";
+import { recordRange } from "../../backend/revision.ts";
 import { retryAbortedScan, ScanAbortedError } from "../../backend/scan-aborted-error.ts";
 import type { StoreRow } from "../../backend/store.ts";
 import { must } from "../../base/assert.ts";
 import type { Revision } from "../../base/ids.ts";
 import { Pace, RESPONSE_UNITS } from "../../base/pace.ts";
-import type { Pins, Unpin } from "../../base/pins.ts";
+import type { Unpin } from "../../base/pins.ts";
 import { runToCompletion, type Slices } from "../../base/slices.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import { HistoryEvents } from "../../mvcc/history-events.ts";
+import { HistoryEvents, type OversizedEvents } from "../../mvcc/history-events.ts";
 import type { KeyVersion } from "../../mvcc/key-version.ts";
 import type { WatchTarget } from "../../mvcc/watch-target.ts";
 import { damageOf, isUnreadable } from "../../ports/damage-error.ts";
 import { DiskError } from "../../ports/disk-error.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
 import { HeldEvents } from "./held-events.ts";
 import { findVersions, indexedRows } from "./indexed-history.ts";
 import type { RecordSource } from "./record-source.ts";
-import type { StoreFlusher } from "./store-flusher.ts";
+import { StoredRevision, type StoredRevisionSources } from "./stored-revision.ts";
 import type { WatchSink } from "./watch-sink.ts";
 
 /** The bytes of history that are read before yielding to the event loop. */
@@ -32,13 +30,11 @@ const INDEXED_REVISIONS = 10_000;
 /** The number of buffered revisions whose delivery to one watcher counts as a unit of `Pace`. */
 const REVISIONS_PER_UNIT = 128;
 
-export interface HistorySources {
-  readonly replica: Replica;
-  readonly flusher: StoreFlusher;
-  readonly pins: Pins;
-  readonly workQueue: WorkQueue;
+export interface HistorySources extends StoredRevisionSources {
   readonly records: RecordSource;
   readonly heldEventBytes: number;
+  /** The most memory for the events of one revision. */
+  readonly pieceBytes?: number | undefined;
 }
 
 /** A watcher that is behind. The pass advances its `minRevision`. */
@@ -47,6 +43,8 @@ interface UnsyncedWatcher extends WatchTarget {
   readonly sink: WatchSink;
   /** Set if the watcher may read history that has been compacted since. */
   readonly historyPin: Unpin | undefined;
+  /** The last revision that the sink has had to read from the store. */
+  stored: StoredRevision | undefined;
   remove(): void;
 }
 
@@ -134,8 +132,7 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
   async #deliverHistory(lastRevision: Revision): Promise<void> {
     const { flusher } = this.#sources;
     while (!this.#isOver) {
-      // A scan's view holds all revisions up to this one, and may hold later ones. The rest are in the buffer or in a
-      // later flush.
+      // A scan's view holds all revisions up to this one. The rest are in the buffer or in a later flush.
       const storedRevision = flusher.flushedRevision;
       await retryAbortedScan(() => this.#readStore(storedRevision)).catch((error: unknown) => {
         if (!isUnreadable(error)) throw error;
@@ -161,11 +158,12 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
     // A running compaction may drop versions up to its revision from the index.
     const versions =
       from > compactRevision ? await this.#runSlices(findVersions(index, watchers, storedRevision, limits)) : undefined;
-    if (!this.#isOver) await this.#deliverRows(watchers, versions ? this.#lookUp(versions) : this.#scan(from));
+    if (!this.#isOver)
+      await this.#deliverRows(watchers, versions ? this.#lookUp(versions) : this.#scan(from, storedRevision));
   }
 
-  async *#scan(from: Revision): AsyncGenerator<readonly StoreRow[]> {
-    const scan = this.#sources.replica.store.scan(bucketRange("key", encodeRevision(from, 0, false)));
+  async *#scan(from: Revision, last: Revision): AsyncGenerator<readonly StoreRow[]> {
+    const scan = this.#sources.replica.store.scan(recordRange(from, last));
     try {
       for (let rows = await scan.next(SLICE_BYTES); rows.length > 0; rows = await scan.next(SLICE_BYTES)) yield rows;
     } finally {
@@ -258,8 +256,10 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
   /** Returns the rows that the watchers have not seen, or undefined if they are too many or have left the buffer. */
   #bufferedRows(watchers: readonly Watcher[]): readonly StoreRow[] | undefined {
     const from = firstRevision(watchers);
+    const { currentRevision, piecedRevision } = this.#machine.mvcc;
     if (watchers.length === 0 || from <= this.#sources.flusher.flushedRevision) return undefined;
-    const rows = this.#machine.buffer.revisionRowsFrom(from, MAX_BUFFERED_ROWS + 1);
+    if (from <= piecedRevision && piecedRevision <= currentRevision) return undefined;
+    const rows = this.#machine.buffer.revisionRows(from, currentRevision, MAX_BUFFERED_ROWS + 1);
     return rows.length > MAX_BUFFERED_ROWS ? undefined : rows;
   }
 
@@ -278,8 +278,17 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
   }
 
   #createHistoryEvents(watchers: readonly Watcher[]): HistoryEvents<Watcher> {
-    return new HistoryEvents(watchers, this.#deliver, (watcher) => this.#leave(watcher));
+    const limit = { maxBytes: this.#sources.pieceBytes ?? Infinity, onOversized: this.#deliverStored };
+    return new HistoryEvents(watchers, this.#deliver, (watcher) => this.#leave(watcher), limit);
   }
+
+  readonly #deliverStored = (watcher: Watcher, events: OversizedEvents): void => {
+    if (!this.#reading.has(watcher)) return;
+    watcher.minRevision = events.revision + 1;
+    this.#leave(watcher);
+    watcher.stored = new StoredRevision(this.#sources, watcher, events);
+    watcher.sink.deliverStored(watcher.stored, events.revision, this.#machine.mvcc.currentRevision);
+  };
 
   readonly #deliver = (watcher: Watcher, events: readonly Event[], revision: Revision): void => {
     if (!this.#reading.has(watcher)) return;

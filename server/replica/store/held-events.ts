@@ -1,10 +1,9 @@
 import { Pace, RESPONSE_UNITS } from "../../base/pace.ts";
 import type { Slices } from "../../base/slices.ts";
+import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 
-/** The memory of an event's objects, which the watchers of the same keys share. */
-const EVENT_BYTES = 300;
 /** The memory of an event's place in one watcher's list, including the list's spare capacity. */
 const REFERENCE_BYTES = 16;
 /** A response takes one more unit of `Pace` for each `BYTES_PER_UNIT` of its events. */
@@ -38,7 +37,7 @@ export class HeldEvents<Watcher> {
     if (events !== this.#lastEvents) {
       this.#lastEvents = events;
       this.#lastBytes = events.reduce(
-        (sum, { kv }) => sum + EVENT_BYTES + (kv ? kv.key.length + kv.value.length : 0),
+        (sum, { kv }) => sum + EVENT_OBJECT_BYTES + (kv ? kv.key.length + kv.value.length : 0),
         0,
       );
       this.#totalBytes += this.#lastBytes;

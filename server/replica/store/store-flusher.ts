@@ -65,7 +65,7 @@ export class StoreFlusher {
     });
   }
 
-  /** The newest revision in the store. The store holds exactly the revisions up to this one. */
+  /** The store holds all revisions up to this one. Beyond it, it may hold pieces of the next. */
   get flushedRevision(): Revision {
     return this.#flushedRevision;
   }

@@ -1,5 +1,6 @@
 import type { Revision } from "../../base/ids.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
+import type { StoredRevision } from "./stored-revision.ts";
 
 /** The receiver of a watcher's events. */
 export interface WatchSink {
@@ -11,6 +12,8 @@ export interface WatchSink {
    * then reads the remaining events from history.
    */
   deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean;
+  /** Like `deliver`, for events that are too large to hold. The sink is not ready until it has read them. */
+  deliverStored(events: StoredRevision, revision: Revision, headerRevision: Revision): void;
   /** Called when the watcher becomes unsynced and must read history. */
   onBehind?(): void;
   /**

@@ -3,9 +3,10 @@ import type { Revision } from "../../base/ids.ts";
 import type { Unpin } from "../../base/pins.ts";
 import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
 import type { WatchTarget } from "../../mvcc/watch-target.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Timer } from "../../ports/clock.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
 import { CatchUpPass, type HistorySources, type PassOwner } from "./catch-up-pass.ts";
+import type { StoredRevision } from "./stored-revision.ts";
 import type { WatchSink } from "./watch-sink.ts";
 
 /** The maximum number of watchers that catch up in one pass through the history. A pass sorts them in one step. */
@@ -29,7 +30,6 @@ interface CatchUpLoop {
 }
 
 interface WatchersOptions extends HistorySources {
-  readonly clock: Clock;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -59,6 +59,7 @@ class Watcher implements WatchHandle, HubWatcher {
    * defers reading a large revision, and is held only while the client keeps up.
    */
   historyPin: Unpin | undefined;
+  stored: StoredRevision | undefined;
 
   constructor(owner: Watchers, target: WatchTarget, sink: WatchSink) {
     this.#owner = owner;
@@ -92,7 +93,7 @@ class Watcher implements WatchHandle, HubWatcher {
 
   releaseHistory(): void {
     this.historyPin?.();
-    this.historyPin = undefined;
+    this.historyPin = this.stored = undefined;
   }
 }
 
@@ -248,8 +249,9 @@ export class Watchers {
   #takeBatch(distance: Distance): Watcher[] {
     const batch: Watcher[] = [];
     for (const watcher of this.#waiting) {
-      if (!watcher.sink.isReady()) watcher.releaseHistory();
-      else if (batch.length < WATCHERS_PER_PASS && this.#distanceOf(watcher) === distance) batch.push(watcher);
+      if (!watcher.sink.isReady()) {
+        if (!watcher.stored?.isBeingRead) watcher.releaseHistory();
+      } else if (batch.length < WATCHERS_PER_PASS && this.#distanceOf(watcher) === distance) batch.push(watcher);
     }
     for (const watcher of batch) this.#waiting.delete(watcher);
     return batch;

@@ -55,6 +55,7 @@ export class Observers {
         if (isNew) this.#reportDeletions(changes, leases);
         return true;
       },
+      deliverStored: failOnStored,
       onUnreadable: failOnUnreadable,
       onCompacted: (revision) => {
         if (process?.isAlive === true) this.#watchAllKeys(member, node, revision + 1);
@@ -86,6 +87,7 @@ export class Observers {
         readyMs = time.nowMs + random.below(MAX_BACKPRESSURE_MS);
         return false;
       },
+      deliverStored: failOnStored,
       onUnreadable: failOnUnreadable,
       onCompacted: (revision) => {
         this.#slowWatcherRevision = revision + 1;
@@ -97,6 +99,10 @@ export class Observers {
 
 function isInSlowWatcherRange(key: string): boolean {
   return key >= "k2" && key < "k4";
+}
+
+function failOnStored(): never {
+  throw new Error("a revision exceeds the memory, although the simulation sets no limit");
 }
 
 function failOnUnreadable(): never {

@@ -1,5 +1,6 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { status, type ServiceError } from "@grpc/grpc-js";
 import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
@@ -14,7 +15,7 @@ import { waitUntil } from "../../support/time/wait-until.ts";
 const values = suiteCommand(
   "memory-limit",
   `Fills a member under a real memory limit until it raises NOSPACE. It then restarts the member, takes a snapshot, lists, compacts
-and defragments. It deletes all keys in the largest ranges that the member accepts, compacts, and writes again. Last, it restarts a
+and defragments. It deletes all keys in one request, with a crash in between, compacts, and writes again. Last, it restarts a
 member that random keys have nearly filled, which must stay writable. The kernel must never kill a member. Needs root and cgroup v1.`,
 )
   .option("--mib <n>", "the memory limit", parseNumber, 256)
@@ -56,12 +57,13 @@ async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
 
   await runMaintenance(member);
 
-  await deleteBelow(member, keys);
+  const deletion = member.client.call(KV.method.deleteRange, { ...ALL_KEYS, key: numberedKey(1) }, TIMEOUT_MS);
+  deletion.catch(() => undefined);
+  await waitUntil("the deletion has begun", () => isWritingPieces(member) || undefined);
   await restart(member);
-  await checkStillRunning(member, "the member starts after a crash during the largest deletion");
-  let requests = 2;
-  while (!(await deleteBelow(member, keys))) requests++;
-  await checkStillRunning(member, `${requests} requests delete all keys`);
+  const { count } = await member.client.range({ ...ALL_KEYS, countOnly: true }, TIMEOUT_MS);
+  verdicts.check(count === 1n, `after a crash, the member finishes the deletion of all keys but ${count}`);
+  await checkStillRunning(member, "the member has survived that deletion");
   await restart(member);
   await checkStillRunning(member, "the member starts with every key deleted and nothing compacted");
 
@@ -184,20 +186,8 @@ async function putKeys({ client }: ClusterMember, nextKey: () => Uint8Array, lea
   await client.call(KV.method.txn, { success }, TIMEOUT_MS);
 }
 
-/**
- * Deletes the keys numbered from 1 up to `end`, or as many of them as the member accepts in one request. Returns
- * whether all of them were deleted.
- */
-async function deleteBelow(member: ClusterMember, end: number): Promise<boolean> {
-  try {
-    await member.client.call(KV.method.deleteRange, { key: numberedKey(1), rangeEnd: numberedKey(end) }, TIMEOUT_MS);
-    return true;
-  } catch (error) {
-    const [, requested, allowed] = /would delete (\d+) keys.* delete (\d+) at once/.exec(String(error)) ?? [];
-    if (allowed === undefined) throw error;
-    await deleteBelow(member, end - Number(requested) + Number(allowed));
-    return false;
-  }
+function isWritingPieces({ dataDir }: ClusterMember): boolean {
+  return readFileSync(join(dataDir, "member/format"), "utf8").includes("unfinished");
 }
 
 async function compactAndDisarm({ client }: ClusterMember): Promise<void> {

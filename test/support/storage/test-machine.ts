@@ -145,13 +145,14 @@ export class TestMachine {
 
   /**
    * Runs one of the state machine's generators to completion, and supplies the records that it requests. Where the
-   * generator yields to pause, this method calls `onPause` and continues immediately.
+   * generator yields to pause, this method calls `onPause`, flushes a piece if there is one, and continues immediately.
    */
   run<T>(generator: Fetching<T>, onPause?: () => void): T {
     let step = generator.next();
     while (!step.done) {
       const neededRevisions = typeof step.value === "object" ? step.value : undefined;
       if (!neededRevisions) onPause?.();
+      if (!neededRevisions && this.machine.needsFlush) this.flush();
       step = generator.next(neededRevisions?.map((revision) => this.fetch(revision)));
     }
     return step.value;

@@ -1,14 +1,17 @@
+import { toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmType,
   Compare_CompareTarget as Target,
+  file_rpc,
 } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 import type { RequestInit } from "../../support/storage/test-machine.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d").map(bytes);
+const keys = fc.record({ key, rangeEnd: fc.constantFrom("", "d", "\0").map(bytes) });
 const value = fc.string({ maxLength: 3 }).map(bytes);
 const lease = fc.constantFrom(0n, 0n, 1n, 2n);
 const put = fc.record({
@@ -36,8 +39,8 @@ const compare = fc.oneof(
 const op = fc.oneof(
   put.map((p) => ({ request: { case: "requestPut" as const, value: p } })),
   putIgnoringValue.map((p) => ({ request: { case: "requestPut" as const, value: p } })),
-  key.map((k) => ({ request: { case: "requestDeleteRange" as const, value: { key: k, rangeEnd: bytes("\0") } } })),
-  key.map((k) => ({ request: { case: "requestRange" as const, value: { key: k } } })),
+  keys.map((range) => ({ request: { case: "requestDeleteRange" as const, value: { ...range, prevKv: true } } })),
+  keys.map((range) => ({ request: { case: "requestRange" as const, value: range } })),
 );
 const request: fc.Arbitrary<RequestInit> = fc.oneof(
   { weight: 6, arbitrary: put.map((p) => ({ put: p })) },
@@ -46,7 +49,7 @@ const request: fc.Arbitrary<RequestInit> = fc.oneof(
   {
     weight: 4,
     arbitrary: fc
-      .tuple(fc.array(compare, { maxLength: 2 }), fc.array(op, { maxLength: 3 }), fc.array(op, { maxLength: 3 }))
+      .tuple(fc.array(compare, { maxLength: 2 }), fc.array(op, { maxLength: 6 }), fc.array(op, { maxLength: 3 }))
       .map(([compares, success, failure]) => ({ txn: { compare: compares, success, failure } })),
   },
   { weight: 1, arbitrary: fc.nat(40).map((revision) => ({ compaction: { revision: BigInt(revision) } })) },
@@ -63,13 +66,16 @@ const request: fc.Arbitrary<RequestInit> = fc.oneof(
   },
 );
 
+/** It caches nothing, and writes each change as a piece of its own. */
+const SMALL_MEMBER = { valueCacheBytes: 0, pieceBytes: 1 };
+
 /** An event that happens to one member between entries and must not affect the replicated state. */
 const localEvent = fc.constantFrom("none", "none", "flush", "restart", "compact");
 
 function applyLocalEvent(machine: TestMachine, event: string): TestMachine {
   if (event === "flush") machine.flush();
   if (event === "compact") machine.finishCompactions();
-  return event === "restart" ? machine.restarted({ valueCacheBytes: 0 }) : machine;
+  return event === "restart" ? machine.restarted(SMALL_MEMBER) : machine;
 }
 
 /** Returns a lease's keys in sorted order, because a restarted member attaches them in the order of its index. */
@@ -77,21 +83,34 @@ function attachedKeys({ machine }: TestMachine, id: bigint): readonly string[] {
   return machine.lessor.attachedKeys(id).toSorted();
 }
 
-/** Leaves out each change's handle into the member's own index, which a local compaction may have emptied. */
-function replicatedChanges({ changes }) {
-  return changes?.map((change) => ({ ...change, handle: undefined }));
+/** Lists the changed keys and their versions, whether or not the member has written them in pieces. */
+function replicatedChanges({ changes, piecedChanges }) {
+  return [...(piecedChanges?.batches() ?? [changes])].flat().map(({ name, version }) => ({ name, version }));
 }
 
-test("members that apply the same entries have the same state despite local flushes, restarts and compactions", async () => {
+/** Returns the response's bytes. */
+function responseOf(member: TestMachine, { response }) {
+  const message = response && member.resolve(response);
+  return (
+    message &&
+    toBinary(
+      file_rpc.messages.find(({ typeName }) => typeName === message.$typeName),
+      message,
+    )
+  );
+}
+
+test("members that apply the same entries have the same state despite local flushes, restarts, compactions and pieces", async () => {
   await fc.assert(
-    fc.property(fc.array(fc.tuple(request, localEvent, fc.boolean()), { maxLength: 50 }), (steps) => {
+    fc.property(fc.array(fc.tuple(request, localEvent, fc.boolean()), { maxLength: 50, size: "max" }), (steps) => {
       let leader = new TestMachine();
-      let follower = new TestMachine({ valueCacheBytes: 0 });
+      let follower = new TestMachine(SMALL_MEMBER);
       // Only the leader expires leases. That difference must not affect the state.
       leader.machine.lessor.promote(0, 0);
       for (const [init, event, isClientWaiting] of steps) {
-        const leaderOutcome = leader.apply(init, isClientWaiting);
-        const followerOutcome = follower.apply(init, !isClientWaiting);
+        const leaderOutcome = leader.apply(init);
+        const followerOutcome = follower.apply(init, isClientWaiting);
+        if (isClientWaiting) expect(responseOf(follower, followerOutcome)).toEqual(responseOf(leader, leaderOutcome));
         expect([followerOutcome.fault, followerOutcome.revision, replicatedChanges(followerOutcome)]).toEqual([
           leaderOutcome.fault,
           leaderOutcome.revision,
@@ -109,6 +128,26 @@ test("members that apply the same entries have the same state despite local flus
       for (const id of [1n, 2n]) expect(attachedKeys(follower, id)).toEqual(attachedKeys(leader, id));
       leader = leader.restarted();
       expect(leader.hashKv()).toEqual(follower.hashKv());
+    }),
+    { numRuns: 300 },
+  );
+});
+
+test("a range within a transaction returns what the operations before it have left, even after later entries", async () => {
+  const all = { key: bytes("a"), rangeEnd: bytes("\0") };
+  const ops = fc.array(op, { maxLength: 4 });
+  await fc.assert(
+    fc.property(fc.array(put, { maxLength: 4 }), ops, ops, (puts, before, after) => {
+      const [whole, prefix] = [new TestMachine(SMALL_MEMBER), new TestMachine()];
+      for (const member of [whole, prefix]) for (const each of puts) member.apply({ put: { ...each, lease: 0n } });
+      const range = { request: { case: "requestRange" as const, value: all } };
+      const { response } = whole.apply({ txn: { success: [...before, range, ...after] } });
+      fc.pre(response !== undefined);
+      whole.delete("a", "\0");
+      prefix.apply({ txn: { success: before } });
+      const { kvs, count } = whole.resolve(response).responses[before.length].response.value;
+      const expected = prefix.range(all);
+      expect([kvs, count]).toEqual([expected.kvs, expected.count]);
     }),
     { numRuns: 300 },
   );

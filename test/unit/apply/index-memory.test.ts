@@ -1,11 +1,7 @@
-import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { checkDeletionSize, deletesRange } from "../../../server/apply/deletion-size.ts";
 import type { Outcome } from "../../../server/apply/outcome.ts";
 import { StateMachine } from "../../../server/apply/state-machine.ts";
 import { runToCompletion } from "../../../server/base/slices.ts";
-import { ValueCache } from "../../../server/mvcc/value-cache.ts";
-import { TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { ApplyEffects } from "../../../server/replica/apply-effects.ts";
 import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
 import { loadStore } from "../../../server/data-dir/store/load-store.ts";
@@ -24,8 +20,8 @@ function exceedsQuota({ applyEvents }: Outcome): boolean {
 }
 
 /** Returns a machine with `keys` keys, written without a quota check. */
-function filledMachine(keys: number, dataMemoryBytes = SMALL_MEMORY.dataMemoryBytes): TestMachine {
-  const member = new TestMachine({ dataMemoryBytes });
+function filledMachine(keys: number): TestMachine {
+  const member = new TestMachine(SMALL_MEMORY);
   const txn = member.machine.mvcc.beginWrite();
   for (let n = 0; n < keys; n++) txn.put(bytes(nthKey(n)), new Uint8Array(), 0n);
   const slices = member.machine.mvcc.commit(txn);
@@ -71,16 +67,6 @@ test("deleting scattered keys frees memory, and the other keys keep their histor
   expect(kvs.map(({ key }) => key)).toEqual(Array.from({ length: 200 }, (_, n) => bytes(nthKey(10 * n))));
 });
 
-test("a lease with many keys also counts the memory that its revocation will need", () => {
-  const { lessor, indexMemory } = new TestMachine().machine;
-  const empty = indexMemory.usedBytes;
-  lessor.grant(1n, 9, 0);
-  for (let n = 0; n < 20_000; n++) lessor.attach(nthKey(n), 1n);
-  expect(indexMemory.usedBytes).toBeGreaterThan(2 * lessor.memory.bytes);
-  lessor.revoke(1n);
-  expect(indexMemory.usedBytes).toBe(empty);
-});
-
 test("the cause of the alarm is logged once, and stored until the alarm is disarmed", () => {
   const member = filledMachine(1000);
   const warnings: string[] = [];
@@ -99,43 +85,6 @@ test("the cause of the alarm is logged once, and stored until the alarm is disar
   expect(member.restarted().machine.indexMemory.hasCausedNoSpaceAlarm).toBe(true);
   effects.onApplyEvents(member.apply({ alarm: { action: 2, memberID: 1n, alarm: 1 } }).applyEvents);
   expect(member.restarted().machine.indexMemory.hasCausedNoSpaceAlarm).toBe(false);
-});
-
-function deletion(from: number, to: number) {
-  const value = { key: bytes(nthKey(from)), rangeEnd: bytes(nthKey(to)) };
-  return { request: { case: "requestDeleteRange" as const, value } };
-}
-
-test("a transaction is rejected if the deletions in one branch together exceed the memory limit", () => {
-  const member = filledMachine(8000);
-  const [first, second] = [deletion(0, 4000), deletion(4000, 8000)];
-  runToCompletion(checkDeletionSize(member.machine, create(TxnRequestSchema, { success: [first], failure: [second] })));
-  const both = create(TxnRequestSchema, {
-    failure: [{ request: { case: "requestTxn", value: { success: [first, second] } } }],
-  });
-  expect(deletesRange(both)).toBe(true);
-  expect(() => runToCompletion(checkDeletionSize(member.machine, both))).toThrow("deletion-too-large");
-  member.delete(nthKey(0), nthKey(4000));
-  expect(() => runToCompletion(checkDeletionSize(member.machine, both))).not.toThrow();
-});
-
-test("a large revision must be flushed before further entries are applied only if memory is low", () => {
-  expect(
-    [filledMachine(8000), filledMachine(100), filledMachine(8000, 2 ** 28)].map(
-      ({ machine }) => machine.indexMemory.needsFlush,
-    ),
-  ).toEqual([true, false, false]);
-});
-
-test.each([
-  [100, 1],
-  [1000, 1 / 8],
-])("with %i keys in the index, the value cache may use %d of its limit", (keys, share) => {
-  const { indexMemory } = filledMachine(keys).machine;
-  const cache = new ValueCache(80_000, () => indexMemory.cacheShare);
-  for (let main = 1; main < 1000; main++) if (!cache.get(main, 0)) cache.setFetched(main, 0, new Uint8Array(100));
-  expect(cache.bytes).toBeLessThanOrEqual(80_000 * share);
-  expect(cache.bytes).toBeGreaterThan(39_000 * share);
 });
 
 test("a store that exceeds the memory limit still loads, but a far larger one fails with advice to raise the limit", async () => {

@@ -1,6 +1,5 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
-import { checkDeletionSize } from "../../../server/apply/deletion-size.ts";
 import { choosePath } from "../../../server/apply/txn.ts";
 import { Pace } from "../../../server/base/pace.ts";
 import { TxnRequestSchema, TxnResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
@@ -44,19 +43,6 @@ test("the response to a long transaction is built, measured and encoded in slice
   const encoded = runCounted(member, built.result.encode(false));
   expect([measured.result, Buffer.compare(built.result.takeEncoded(), expected)]).toEqual([expected.length, 0]);
   expect([built.pauses, measured.pauses, encoded.pauses]).toEqual([3, 3, 7]);
-});
-
-test("the check of a deletion's size finds the deletion after many other operations, and lets other work run", () => {
-  const member = new TestMachine();
-  for (const key of ["a", "b"]) member.put(key, "");
-  const withoutMemory = { mvcc: member.machine.mvcc, indexMemory: { deletionBudgetBytes: 0 } };
-  const check = (rangeEnd) =>
-    checkDeletionSize(
-      withoutMemory,
-      txnOf([...puts(1000), op("DeleteRange", { key: bytes("a"), rangeEnd: bytes(rangeEnd) })]),
-    );
-  expect(runCounted(member, check("b")).pauses).toBe(2);
-  expect(() => member.run(check("c"))).toThrow(expect.objectContaining({ fault: "deletion-too-large" }));
 });
 
 test("the revocation of a lease with many keys lets other work run once per slice, and not once per key", () => {

@@ -76,7 +76,7 @@ test("a batch contains the rows, the deletions and the resulting log position", 
   expect(() => runToCompletion(buffer.seal(POSITION))).toThrow("one batch is written at a time");
 });
 
-test("revisionRowsFrom returns sealed and unsealed rows in order, without the deleted ones", () => {
+test("revisionRows returns sealed and unsealed rows in order, without the deleted ones", () => {
   const buffer = new WriteBuffer();
   for (const main of [2, 3, 4]) putRevision(buffer, main);
   runToCompletion(buffer.seal(POSITION));
@@ -84,10 +84,11 @@ test("revisionRowsFrom returns sealed and unsealed rows in order, without the de
   putRevision(buffer, 5, 1);
   putRevision(buffer, 6);
   buffer.deleteRevision(6, 0, rowKey({ main: 6, sub: 0, isTombstone: false }));
-  const values = (main: number, limit?: number): string[] =>
-    buffer.revisionRowsFrom(main, limit).map(([, value]) => new TextDecoder().decode(value));
+  const values = (first: number, limit?: number, last = Infinity): string[] =>
+    buffer.revisionRows(first, last, limit).map(([, value]) => new TextDecoder().decode(value));
   expect(values(3)).toEqual(["3/0", "4/0", "5/0", "5/1"]);
   expect(values(3, 3)).toEqual(["3/0", "4/0", "5/0"]);
+  expect(values(3, Infinity, 4)).toEqual(["3/0", "4/0"]);
   expect(values(7)).toEqual([]);
 });
 

@@ -5,13 +5,13 @@ import { MAX_INDEX_SHARE, pooledBytes, storeLimits } from "../../../server/memor
 const MIB = 1024 * 1024;
 
 test.each([
-  [256, 0, 0, [128, 9, 9, 18, 64]],
-  [256, 64, 0, [64, 5, 5, 10, 50]],
-  [256, 0, 128, [128, 1, 1, 2, 10]],
-  [1024, 0, 0, [512, 24, 48, 96, 256]],
+  [256, 0, 0, [120, 8.5, 8.5, 17, 64]],
+  [256, 64, 0, [56, 4.5, 4.5, 9, 45]],
+  [256, 0, 120, [120, 1, 1, 2, 10]],
+  [1024, 0, 0, [512, 24, 46, 92, 256]],
   [65_536, 0, 0, [32_768, 24, 256, 256, 16_384]],
 ])(
-  "with %i MiB, of which the data takes %i and connections %i, the limits are %j",
+  "with %i MiB, of which the index takes %i and connections %i, the limits are %j",
   (memory, data, standing, expected) => {
     const limits = clientLimits(memory * MIB, data * MIB, standing * MIB);
     const { connectionBytes, requestBytes, eventBytes, responseBytes, maxResponseBytes } = limits;
@@ -22,16 +22,29 @@ test.each([
 );
 
 test.each([206, 256, 512, 1024, 8192])(
-  "with %i MiB and a full index, the data and all shares fit in their pool",
+  "with %i MiB and a full index, the index, the shares and the cache or an overdraft fit in their pool",
   (mebibytes) => {
     const memory = mebibytes * MIB;
-    const { dataMemoryBytes, valueCacheBytes } = storeLimits(memory, true);
-    const dataBytes = dataMemoryBytes * MAX_INDEX_SHARE + valueCacheBytes / 8;
-    for (const standingBytes of [0, clientLimits(memory, dataBytes, 0).connectionBytes]) {
-      const limits = clientLimits(memory, dataBytes, standingBytes);
-      const shares = limits.requestBytes + limits.eventBytes + limits.responseBytes + limits.maxResponseBytes;
-      expect(shares).toBeLessThanOrEqual((limits.trafficBytes * 7) / 8);
-      expect(dataBytes + standingBytes + limits.trafficBytes).toBeLessThanOrEqual(pooledBytes(memory));
+    const indexBytes = storeLimits(memory, true).dataMemoryBytes * MAX_INDEX_SHARE;
+    for (const standingBytes of [0, clientLimits(memory, indexBytes, 0).connectionBytes]) {
+      const limits = clientLimits(memory, indexBytes, standingBytes);
+      const shares = limits.requestBytes + limits.eventBytes + limits.responseBytes;
+      expect(shares + Math.max(limits.maxResponseBytes, limits.spareBytes)).toBeLessThanOrEqual(
+        (limits.trafficBytes * 7) / 8,
+      );
+      expect(indexBytes + standingBytes + limits.trafficBytes).toBeLessThanOrEqual(pooledBytes(memory));
+    }
+  },
+);
+
+test.each([206, 256, 512, 1024, 8192])(
+  "with %i MiB, two full indexes and the clients leave room for the process and its garbage",
+  (mebibytes) => {
+    const memory = mebibytes * MIB;
+    const { dataMemoryBytes } = storeLimits(memory, true);
+    for (const standingBytes of [0, clientLimits(memory, dataMemoryBytes, 0).connectionBytes]) {
+      const { trafficBytes } = clientLimits(memory, dataMemoryBytes, standingBytes);
+      expect(dataMemoryBytes + standingBytes + trafficBytes + 64 * MIB + memory / 8).toBeLessThanOrEqual(memory);
     }
   },
 );

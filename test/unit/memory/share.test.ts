@@ -2,6 +2,7 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { POLL_MS, SMALL_BYTES } from "../../../server/memory/client-limits.ts";
+import { SHORTAGE_PERIOD_MS } from "../../../server/memory/response-limit.ts";
 import { MB, testMemory } from "./test-memory.ts";
 
 const LIMITS = { responseBytes: 60 * MB, maxResponseBytes: 100 * MB };
@@ -195,4 +196,64 @@ test("a response gets the overdraft once its connection has sent its backlog", a
   expect(granted(responses)).toBe(30);
   await pass(POLL_MS);
   expect(granted(responses)).toBe(31);
+});
+
+test("a long call gives up the overdraft once the share has room for it, so that a huge response is served", async () => {
+  const { connect } = testMemory(LIMITS);
+  const busy = connect("a");
+  const others = flood(busy, 30);
+  const stream = respond(busy, 4 * MB);
+  for (const { call } of others) call.close();
+  const huge = respond(connect("b"), 90 * MB);
+  await nextIteration();
+  await nextIteration();
+  expect([stream.call.response.bytes, huge.isGranted]).toEqual([4 * MB, true]);
+});
+
+test("a response waits while the limit is low for a short time", async () => {
+  const limits = { ...LIMITS };
+  const { connect, pass } = testMemory(limits);
+  const client = connect();
+  limits.maxResponseBytes = 10 * MB;
+  await pass(POLL_MS);
+  const response = respond(client, 50 * MB);
+  await pass(SHORTAGE_PERIOD_MS - POLL_MS);
+  expect(response.isGranted).toBe(false);
+  limits.maxResponseBytes = 100 * MB;
+  await pass(POLL_MS);
+  expect(response.isGranted).toBe(true);
+});
+
+test("once the limit has stayed low, a response fails at once, and its error names the cause", async () => {
+  const limits = { ...LIMITS };
+  const { connect, pass } = testMemory(limits);
+  const client = connect();
+  Object.assign(limits, { maxResponseBytes: 10 * MB, isResponseLimitReduced: true });
+  await pass(POLL_MS);
+  const waiting = client
+    .call()
+    .reserveResponse(50 * MB)
+    .catch(({ detail }) => detail);
+  await pass(2 * SHORTAGE_PERIOD_MS);
+  const later = client
+    .call()
+    .reserveResponse(50 * MB)
+    .catch(({ detail }) => detail);
+  for (const detail of await Promise.all([waiting, later]))
+    expect(detail).toMatch(/^\(50000000 vs\. 10000000\).*key index and open connections leave only/);
+});
+
+test("one large JSON response raises its method's reservation only for a while, and not threefold for gRPC", () => {
+  const client = testMemory(LIMITS).connect();
+  const method = { service: "etcdserverpb.Auth", name: "UserList" };
+  const reservedBytes = (copies, responseBytes) => {
+    const call = client.call(copies);
+    void call.reserveForEncoding(method);
+    const { bytes } = call.response;
+    call.onEncoded(method, responseBytes);
+    call.close();
+    return bytes;
+  };
+  expect([reservedBytes(2, MB), reservedBytes(2, MB), reservedBytes(1, 100)]).toEqual([0, 3 * MB, MB]);
+  expect(Array.from({ length: 11 }, () => reservedBytes(1, 100)).at(-1)).toBe(0);
 });

@@ -6,7 +6,10 @@ import { ManualClock } from "../../support/time/manual-clock.ts";
 
 export const MB = 1_000_000;
 
-/** A `ClientMemory` with fixed limits, whose clients read at a given rate. A limit that is left out does not apply. */
+/**
+ * A `ClientMemory` with the given limits, whose clients read at a given rate. A limit that is left out does not apply.
+ * A change of `limits` takes effect at the next poll.
+ */
 export function testMemory(limits = {}) {
   const clock = new ManualClock();
   clock.nowMs = 0;

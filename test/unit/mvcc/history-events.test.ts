@@ -153,3 +153,23 @@ test("a scan keeps no memory for the events that it has delivered", async () => 
   await collectGarbage();
   expect([history.revision, buffers.length, buffers.filter((buffer) => buffer.deref()).length]).toEqual([9, 800, 0]);
 });
+
+test("a revision beyond the limit is counted for the readers of many keys, and reaches each other one in some pass", () => {
+  const keys = Array.from({ length: 100 }, (_, n) => `k${n}`);
+  const rows = keys.map((key, sub) => rowOf(2, sub, key));
+  const readers = [readerOf({ key: "k", end: "l" }), ...keys.map((key) => readerOf({ key }))];
+  const limit = { maxBytes: 10 * 400, onOversized: (reader, { eventCount }) => reader.lists.push(eventCount) };
+  for (let pending = readers; pending.length > 0;) {
+    const dropped = [];
+    const history = new HistoryEvents(pending, deliver, (reader) => dropped.push(reader), limit);
+    runToCompletion(history.addRows(rows));
+    runToCompletion(history.finish());
+    const served = pending.filter((reader) => !dropped.includes(reader));
+    expect([served.length > 0, served.length <= 14]).toEqual([true, true]);
+    pending = dropped;
+  }
+  expect(readers.map(({ lists }) => lists.map((list) => list.events?.length ?? list))).toEqual([
+    [100],
+    ...keys.map(() => [1]),
+  ]);
+});

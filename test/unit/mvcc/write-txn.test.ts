@@ -31,9 +31,9 @@ test.each([
 test("a transaction sees its own changes, and the store sees none before the commit", () => {
   const mvcc = storeWith("a", "b");
   const txn = mvcc.beginWrite();
-  expect([txn.deleteKey(bytes("c")), txn.currentRevision]).toEqual([undefined, 3]);
+  expect([txn.deleteKey(bytes("c")), txn.currentRevision]).toEqual([false, 3]);
   txn.put(bytes("a"), bytes("v"), 0n);
-  expect([txn.deleteKey(bytes("a")), txn.deleteKey(bytes("a"))]).toMatchObject([{ main: 4, version: 2 }, undefined]);
+  expect([txn.deleteKey(bytes("a")), txn.deleteKey(bytes("a"))]).toEqual([true, false]);
   txn.put(bytes("a"), bytes("v"), 0n);
   expect(txn.index.get("a").newest()).toMatchObject({ main: 4, sub: 2, createRevision: 4, version: 1 });
   expect([txn.currentRevision, txn.operations, mvcc.index.get("a").newest().main]).toEqual([4, 5, 2]);
@@ -49,18 +49,13 @@ test("an update reaches its key although earlier changes of the transaction have
   expect(keys.filter((key) => mvcc.index.get(key).version !== 1)).toEqual([keys.at(-1)]);
 });
 
-test.each([false, true])(
-  "a range deletion skips deleted keys, reports its work, and lists versions on request: %s",
-  (lists) => {
-    const txn = storeWith("a", "b", "c".repeat(1024)).beginWrite();
-    txn.deleteKey(bytes("b"));
-    const shouldYield = vi.fn(() => true);
-    const deleting = txn.deleteRange(EVERY_KEY, { shouldYield }, lists);
-    expect(deleting.next().done).toBe(false);
-    expect(deleting.next().value.map(({ main }) => main)).toEqual(lists ? [2, 4] : []);
-    expect([shouldYield.mock.calls, txn.changes.length, txn.operations]).toEqual([[[4]], 3, 2]);
-  },
-);
+test("a range deletion skips deleted keys, and reports its work", () => {
+  const txn = storeWith("a", "b", "c".repeat(1024)).beginWrite();
+  txn.deleteKey(bytes("b"));
+  const shouldYield = vi.fn(() => true);
+  expect([...txn.deleteRange(EVERY_KEY, { shouldYield })]).toHaveLength(1);
+  expect([shouldYield.mock.calls, txn.changes.length, txn.operations]).toEqual([[[4]], 3, 2]);
+});
 
 test("an observer sees each change with the version before it, until it is removed", () => {
   const member = new TestMachine();

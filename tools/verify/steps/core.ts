@@ -7,6 +7,7 @@ const PROCESS_FILES = [
   "test/integration/emergency/failed-entry",
   "test/integration/membership/concurrent-changes",
   "test/integration/operator/unapplied-entries",
+  "test/integration/overload/large-effects",
   "test/integration/overload/leases",
   "test/integration/promises/",
   "test/integration/services/impaired-member",

@@ -14,7 +14,7 @@ import { Membership } from "../../../../server/proto/gen/kvorum_membership_pb.js
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../server/proto/gen/rpc_pb.js";
 import { Election } from "../../../../server/proto/gen/v3election_pb.js";
 import { Lock } from "../../../../server/proto/gen/v3lock_pb.js";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import { bytes, TestMachine } from "../../../support/storage/test-machine.ts";
 
 const METHODS = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Membership].flatMap(
   ({ methods }) => methods,
@@ -247,4 +247,19 @@ test("any keys and names make one printable line below 16 KiB, from which the ke
       expect(Buffer.byteLength(texts.at(-1))).toBeLessThan(16 * 1024);
     }),
   );
+});
+
+test("a deletion that was written in pieces gets the same line as any other", async () => {
+  const lines = [];
+  for (const pieceBytes of [undefined, 10_000]) {
+    const member = new TestMachine({ pieceBytes });
+    for (let n = 0; n < 2500; n++) member.put(`/shop/${n}`, "");
+    const deletion = member.delete("/shop/", "/shop0");
+    expect(deletion.piecedChanges !== undefined).toBe(pieceBytes !== undefined);
+    const { texts, call } = auditedMember(EVERYTHING);
+    await call("DeleteRange", range("/shop/", "/shop0"), (audit) => audit.onApplied(deletion) ?? {});
+    await expect.poll(() => texts.length).toBe(1);
+    lines.push(JSON.parse(texts[0]));
+  }
+  expect([lines[1], lines[1].changed]).toEqual([lines[0], 2500]);
 });

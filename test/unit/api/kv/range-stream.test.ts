@@ -41,7 +41,7 @@ function fakeNode(member: TestMachine, clock: ManualClock, pins: Pins, reservati
     stats: new NodeStats(),
     holdReads,
     read: (work: Fetching<unknown>) => member.run(work),
-    reserveMemory: (_, bytes) => void reservations.push(bytes),
+    reserveMemory: (_, size) => void reservations.push(size),
   };
   return { ...components, clusterId: 1n, selfId: 1n, raftStatus: { term: 2 } } as unknown as Node;
 }
@@ -144,5 +144,5 @@ test.each([
   const node = fakeNode(member, new ManualClock(), new Pins(), reservations);
   const request = create(RangeRequestSchema, { key: bytes("k"), rangeEnd: bytes("l"), serializable: true, ...init });
   await rangeStream(node, new Access({ node, tokens: { kind: "none" } }), { requests: [request], send: () => true });
-  expect(reservations).toEqual([expect.toSatisfy((bytes) => bytes >= min && bytes <= max)]);
+  expect(reservations).toEqual([expect.toSatisfy((size) => size >= min && size <= max)]);
 });

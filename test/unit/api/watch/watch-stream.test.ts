@@ -35,7 +35,7 @@ const PREVIOUS_RECORD = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
 });
 
 /** Creates a stream with watchers on one key. Its client reads nothing until the test calls `read`. */
-function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false } = {}) {
+function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false, fragment = false } = {}) {
   const sinks: WatchSink[] = [];
   const state = { isSynced: true, syncChecks: 0, removed: 0 };
   const memory = testMemory().connect().call();
@@ -96,7 +96,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
     permissions as never,
   );
   for (let index = 0; index < watchers; index++)
-    stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify }));
+    stream.create(create(WatchCreateRequestSchema, { key: bytes("key"), prevKv, progressNotify, fragment }));
   return {
     memory,
     clock: node.clock,
@@ -398,4 +398,20 @@ test("a watcher that needs an unreadable record is canceled alone, and its clien
       { watchId: 1n, canceled: false },
     ]);
   expect(origin.drain).toHaveBeenCalledOnce();
+});
+
+test("a watcher whose revision is compacted between two fragments ends before any other watcher's response", async () => {
+  const { sinks, sent, read } = watchedStream({ watchers: 2, fragment: true });
+  read();
+  const nextPart = vi.fn().mockResolvedValueOnce([EVENT]).mockRejectedValue(new DomainError("compacted"));
+  sinks[0].deliverStored({ isDone: false, nextPart }, 2, 2);
+  sinks[1].deliver([EVENT], 2, 2);
+  expect(sinks[1].isReady()).toBe(false);
+  await expect.poll(() => sent.length).toBe(5);
+  expect(sent.slice(2).map(({ watchId, fragment, canceled }) => [watchId, fragment, canceled])).toEqual([
+    [0n, true, false],
+    [0n, false, true],
+    [1n, false, false],
+  ]);
+  expect(sinks[1].isReady()).toBe(true);
 });

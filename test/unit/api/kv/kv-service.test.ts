@@ -1,0 +1,25 @@
+import { create } from "@bufbuild/protobuf";
+import { expect, test, vi } from "vitest";
+import { kvService } from "../../../../server/api/kv/kv-service.ts";
+import { TxnRequestSchema } from "../../../../server/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "../../../support/storage/test-machine.ts";
+
+test("a transaction with a large range holds no memory for its response while it waits for a leader", async () => {
+  const member = new TestMachine();
+  for (let n = 0; n < 5000; n++) member.put(`k${n}`, "");
+  const node = {
+    machine: member.machine,
+    read: (work) => member.run(work),
+    checkQuota: () => undefined,
+    reserveMemory: vi.fn(),
+    propose: vi.fn(() => new Promise(() => undefined)),
+  };
+  const success = [
+    { request: { case: "requestPut", value: { key: bytes("other") } } },
+    { request: { case: "requestRange", value: { key: bytes("k"), rangeEnd: bytes("l") } } },
+  ];
+  const access = { isEnabled: false, shareChecks: (call) => call };
+  void kvService(node, access, { maxTxnOps: 128 }).txn(create(TxnRequestSchema, { success }), {});
+  await expect.poll(() => node.propose.mock.calls.length).toBe(1);
+  expect(node.reserveMemory).not.toHaveBeenCalled();
+});

@@ -1,0 +1,111 @@
+import { expect, test } from "vitest";
+import { Compare_CompareResult as Result, Compare_CompareTarget as Target } from "../../../server/proto/gen/rpc_pb.js";
+import { stagedBytes } from "../../../server/memory/limits.ts";
+import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
+
+const MB = 1_000_000;
+const PIECE_BYTES = MB;
+const ALL = { key: bytes("k"), rangeEnd: bytes("l") };
+const LEASE = 7n;
+
+const op = (kind, value) => ({ request: { case: `request${kind}`, value } });
+const nthKey = (n) => bytes(`k${String(n).padStart(6, "0")}`);
+
+function memberWith(keys, valueBytes) {
+  const member = new TestMachine({ pieceBytes: PIECE_BYTES });
+  member.apply({ leaseGrant: { ID: LEASE, TTL: 60n } });
+  const value = new Uint8Array(valueBytes).fill(1);
+  member.apply({
+    txn: { success: Array.from({ length: keys }, (_, n) => op("Put", { key: nthKey(n), value, lease: LEASE })) },
+  });
+  member.flush();
+  return member;
+}
+
+/** Applies an entry, and returns the most that it has fetched at once, or has had in the write buffer. */
+function applyMeasured(member, request) {
+  const { buffer, mvcc, lessor } = member.machine;
+  const [revision, leasedKeys] = [mvcc.currentRevision, lessor.keyCountOf(LEASE)];
+  const applying = member.begin(request);
+  let peakBytes = 0;
+  for (let step = applying.next(); ;) {
+    peakBytes = Math.max(peakBytes, stagedBytes(buffer.activeRows, buffer.bytes));
+    if (step.done) return { outcome: step.value, peakBytes };
+    expect([mvcc.currentRevision, lessor.isChanging || lessor.keyCountOf(LEASE) === leasedKeys]).toEqual([
+      revision,
+      true,
+    ]);
+    if (member.machine.needsFlush) member.flush();
+    const records = typeof step.value === "object" ? step.value.map((each) => member.fetch(each)) : undefined;
+    peakBytes = Math.max(peakBytes, records?.reduce((sum, { length }) => sum + length, 0) ?? 0);
+    step = applying.next(records);
+  }
+}
+
+const keptValues = (from, count) =>
+  Array.from({ length: count }, (_, n) => op("Put", { key: nthKey(from + n), ignoreValue: true, ignoreLease: true }));
+const compareOf = (target, targetUnion) => ({
+  txn: {
+    compare: [{ ...ALL, result: Result.NOT_EQUAL, target, targetUnion }],
+    success: [op("Put", { key: bytes("x") })],
+  },
+});
+
+test.each([
+  ["a compare of values", 128, 200_000, compareOf(Target.VALUE, { case: "value", value: bytes("?") }), 1],
+  ["a compare of leases", 128, 200_000, compareOf(Target.LEASE, { case: "lease", value: 1n }), 1],
+  ["puts that keep their values", 128, 200_000, { txn: { success: keptValues(0, 128) } }, 128],
+  [
+    "nested puts that keep small values",
+    2048,
+    1500,
+    { txn: { success: Array.from({ length: 32 }, (_, n) => op("Txn", { success: keptValues(64 * n, 64) })) } },
+    2048,
+  ],
+  ["a deletion", 12_000, 0, { deleteRange: ALL }, 12_000],
+  [
+    "a deletion in a transaction",
+    12_000,
+    0,
+    { txn: { success: [op("DeleteRange", { ...ALL, prevKv: true })] } },
+    12_000,
+  ],
+  ["a revocation", 12_000, 0, { leaseRevoke: { ID: LEASE } }, 12_000],
+])(
+  "applying %s holds a few megabytes at a time, and shows nothing until its end",
+  (_, keys, valueBytes, request, changes) => {
+    const member = memberWith(keys, valueBytes);
+    const { outcome, peakBytes } = applyMeasured(member, request);
+    expect([outcome.fault, outcome.piecedChanges?.count ?? outcome.changes.length]).toEqual([undefined, changes]);
+    expect(peakBytes).toBeLessThan(5 * MB);
+    const left = valueBytes === 0 ? 0 : keys;
+    const { kvs } = member.restarted().range(ALL);
+    expect([kvs.length, member.machine.lessor.keyCountOf(LEASE)]).toEqual([left, left]);
+    expect(kvs.every(({ value, lease }) => value.length === valueBytes && lease === LEASE)).toBe(true);
+  },
+);
+
+test("applying a transaction plans none of its ranges, and its response reserves what it plans", () => {
+  const member = memberWith(12_000, 0);
+  const ranges = Array.from({ length: 100 }, () => op("Range", ALL));
+  const applying = member.begin({ txn: { success: [op("Put", { key: bytes("x") }), ...ranges] } });
+  const { done, value } = applying.next();
+  expect(done).toBe(true);
+  expect(value.response.make().next().value).toBeGreaterThan(100_000);
+});
+
+test("whole entries are flushed once their rows take as much memory as a piece", () => {
+  const member = new TestMachine({ pieceBytes: stagedBytes(100, 0) });
+  member.flush();
+  const needs = Array.from({ length: 100 }, (_, n) => member.put(String(n), "") && member.machine.needsFlush);
+  expect(needs.indexOf(true)).toBe(99);
+});
+
+test("an entry that fails after its first piece cannot be skipped, and no other is applied", () => {
+  const member = memberWith(128, 200_000);
+  const applying = member.begin({ txn: { success: keptValues(0, 128) } });
+  for (let step = applying.next(); !member.machine.mvcc.hasUnfinishedRevision;)
+    step = applying.next(step.value?.map((each) => member.fetch(each)));
+  expect(() => applying.throw(new RangeError("a bug"))).toThrow(RangeError);
+  expect(() => member.put("key", "")).toThrow("runs to its end");
+});
