@@ -1,6 +1,7 @@
 import { isSame } from "../../kube/merge-patch.ts";
 import { ETCD_CLUSTER_SPEC, type EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 import { SHARED_SETTINGS } from "../../types/cluster/shared-settings.ts";
+import { fillDefaults } from "../../types/schema/schema-defaults.ts";
 import type { Schema } from "../../types/schema/schema.ts";
 
 /** The inputs of a three-way merge. A setting is named by its path, followed by the key of a list's entry: `env TZ`. */
@@ -37,6 +38,31 @@ export function withoutSettings(spec: object, fields: readonly string[]): object
   const choose = (field: string, { current }: Versions): unknown => (fields.includes(field) ? undefined : current);
   const versions = { last: undefined, wanted: undefined, current: spec };
   return combine(ETCD_CLUSTER_SPEC, "", versions, { whole: fields, choose }) as object;
+}
+
+/**
+ * Returns a line with the value of each setting that differs from `current`, or from its default. The author of one
+ * cluster chooses the values, and an administrator runs them elsewhere, so no character may hide another on a terminal.
+ */
+export function settingLines(spec: object, current: object = {}): readonly string[] {
+  const lines: string[] = [];
+  const choose = (field: string, versions: Versions): undefined => {
+    if (field !== "partner" && !isSame(versions.wanted, versions.current))
+      lines.push(
+        `  ${field}: ${versions.wanted === undefined ? "unset" : JSON.stringify(versions.wanted, sortedKeys)}`,
+      );
+  };
+  const [wanted, before] = [spec, current].map((value) => fillDefaults(ETCD_CLUSTER_SPEC, value));
+  combine(ETCD_CLUSTER_SPEC, "", { last: undefined, wanted, current: before }, { whole: ["partner"], choose });
+  return lines.map((line) => line.replaceAll(/[^ -~]/g, escape));
+}
+
+const escape = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
+
+/** The API server sorts the keys of a spec, which must not count as a change. */
+export function sortedKeys(_key: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 interface Rules {

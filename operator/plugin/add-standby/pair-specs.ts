@@ -4,11 +4,16 @@ import { ETCD_CLUSTER_SPEC, type EtcdClusterSpec } from "../../types/cluster/etc
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { ANNOTATIONS, type ClusterAddress } from "../../types/names.ts";
 import { fillDefaults } from "../../types/schema/schema-defaults.ts";
-import { mergeSettings, withoutSettings, type MergedSettings } from "./merge-settings.ts";
+import { PluginError } from "../plugin-error.ts";
+import { mergeSettings, sortedKeys, withoutSettings, type MergedSettings } from "./merge-settings.ts";
 import { largerSize, SITE_FIELDS, type StandbySettings } from "./standby-settings.ts";
+
+/** The value of `--peers` that admits every address. */
+export const ANY_PEER = "any";
 
 /** The flags that decide about the specs. */
 export interface SpecFlags {
+  /** Ranges, or only `ANY_PEER`. */
   readonly peers?: readonly string[];
   readonly storageClass?: string;
 }
@@ -48,19 +53,27 @@ export function standbySpec(
   };
 }
 
-/** Adds the partner and the CA to a site's spec. */
+/** Adds the partner and the CA to a site's spec. Throws if that would open ports that the spec restricts, unasked. */
 export function connectedSpec(spec: EtcdClusterSpec, connection: Connection, { peers }: SpecFlags): EtcdClusterSpec {
   const { partner, hosts, caSecret } = connection;
+  if (!peers && !spec.partner && spec.access?.clients && spec.access.networkPolicy !== "None")
+    throw new PluginError(
+      `spec.access.clients restricts the client port, and a partner would open it and the peer port to every address: pass --peers with the ranges from which each site reaches the other, or --peers ${ANY_PEER}`,
+    );
+  const { peers: currentPeers, ...currentPartner } = spec.partner ?? {};
+  const admitted = peers?.includes(ANY_PEER)
+    ? undefined
+    : (peers?.map((cidr) => ({ ipBlock: { cidr } })) ?? currentPeers);
   const { issuerRef: _issuer, ...tls } = spec.tls ?? {};
   return {
     ...spec,
     tls: { ...tls, mode: "Required", ...(caSecret !== undefined && { authoritySecretRef: { name: caSecret } }) },
     partner: {
-      ...spec.partner,
+      ...currentPartner,
       name: partner.name,
       namespace: partner.namespace,
       ...(hosts && { hosts: mergeHosts(spec.partner?.hosts ?? [], hosts) }),
-      ...(peers && { peers: peers.map((cidr) => ({ ipBlock: { cidr } })) }),
+      ...(admitted && { peers: admitted }),
     },
   };
 }
@@ -69,12 +82,6 @@ export function connectedSpec(spec: EtcdClusterSpec, connection: Connection, { p
 export function copiedRecord(partnerSettings: EtcdClusterSpec): Readonly<Record<string, string>> {
   const settings = withoutSettings(partnerSettings, [...SITE_FIELDS, "limits", "audit"]);
   return { [ANNOTATIONS.partnerSettings]: JSON.stringify(settings, sortedKeys) };
-}
-
-/** The API server sorts the keys of a spec, which must not count as a change of the record. */
-function sortedKeys(_key: string, value: unknown): unknown {
-  if (typeof value !== "object" || value === null || Array.isArray(value)) return value;
-  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Without a record, every setting that differs from its default is the site's own. */

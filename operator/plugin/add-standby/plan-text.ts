@@ -1,6 +1,7 @@
 import { isSame } from "../../kube/merge-patch.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import { linkServiceName, missingLinks } from "../standby/link-service.ts";
+import { settingLines } from "./merge-settings.ts";
 import type { PairPlan, SitePlan } from "./plan-pair.ts";
 
 /** Describes what the command will do, and what it leaves out. */
@@ -8,6 +9,9 @@ export function planText(plan: PairPlan, users: readonly EtcdUser[], pruned: rea
   const { primary, standby, ca, changed } = plan;
   const secrets = [...new Set(ca?.targets.map(({ secret }) => secret))];
   const links = [primary, standby].flatMap(newLinks);
+  const settingsStep = standby.cluster
+    ? `Give ${standby.name} these settings of ${primary.name}, which run with its own site's Secrets:`
+    : `Create ${standby.name} with these settings of ${primary.name}, which run with its own site's Secrets:`;
   const steps = [
     ...listed(links, (names) => `Create the internal load balancers ${names}.`),
     ...listed(
@@ -15,10 +19,8 @@ export function planText(plan: PairPlan, users: readonly EtcdUser[], pruned: rea
       (names) => `Put the CA of ${primary.name}, with its key, into the Secret ${names} of both sites.`,
     ),
     ...connectionStep(primary, standby),
-    ...(standby.cluster
-      ? connectionStep(standby, primary)
-      : [`Create ${standby.name} with the settings of ${primary.name}.`]),
-    ...listed(changed, (fields) => `Give ${standby.name} these settings of ${primary.name}: ${fields}.`),
+    ...(standby.cluster ? connectionStep(standby, primary) : []),
+    ...(standby.cluster && changed.length === 0 ? [] : [[settingsStep, ...standbyChanges(plan)].join("\n")]),
     ...listed(
       pruned.map(({ metadata }) => metadata.name),
       (names) =>
@@ -32,6 +34,11 @@ export function planText(plan: PairPlan, users: readonly EtcdUser[], pruned: rea
   ];
   const heading = `Plan for the primary ${describe(primary)} and the standby ${describe(standby)}:`;
   return [heading, ...steps.map((step) => `- ${step}`), ...notes(plan)].join("\n");
+}
+
+/** Lists the values that the standby gets. */
+export function standbyChanges({ standby }: PairPlan): readonly string[] {
+  return settingLines(standby.spec, standby.cluster?.spec);
 }
 
 function connectionStep({ name, cluster, spec }: SitePlan, partner: SitePlan): readonly string[] {

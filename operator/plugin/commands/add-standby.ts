@@ -2,14 +2,14 @@ import { isIP } from "node:net";
 import { InvalidArgumentError, type Command } from "commander";
 import { isFault } from "../../kube/kube-error.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
-import { mergePatch } from "../../kube/merge-patch.ts";
+import { isSame, mergePatch } from "../../kube/merge-patch.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { backupAdvice } from "../add-standby/backup-advice.ts";
 import { clusterManifest, siteManifests } from "../add-standby/pair-manifests.ts";
 import { pairJoinProgress, switchoverReadiness } from "../add-standby/pair-progress.ts";
-import type { SpecFlags } from "../add-standby/pair-specs.ts";
+import { ANY_PEER, type SpecFlags } from "../add-standby/pair-specs.ts";
 import { planPair, type PairPlan, type SitePlan } from "../add-standby/plan-pair.ts";
-import { planText } from "../add-standby/plan-text.ts";
+import { planText, standbyChanges } from "../add-standby/plan-text.ts";
 import { confirm } from "../change.ts";
 import { parseDuration } from "../flag-values.ts";
 import { follow, rereadCluster, type Progress } from "../follow.ts";
@@ -42,7 +42,11 @@ export function addAddStandby(program: Command, open: OpenSession): void {
   addNewPartner(program.command("add-standby"))
     .description("create or update a standby with the primary's CA, settings and users")
     .argument("<primary>")
-    .option("--peers <cidr>", "admit only this range to both sites' NetworkPolicies; may be repeated", collectRange)
+    .option(
+      "--peers <cidr>",
+      'admit only this range to both sites\' NetworkPolicies, or "any"; may be repeated',
+      collectRange,
+    )
     .option("--storage-class <name>", "a new standby's StorageClass (default: the primary's if it exists there)")
     .addOption(annotationOption())
     .addOption(caSecretOption())
@@ -74,7 +78,12 @@ async function addStandby(open: OpenSession, name: string, flags: Flags): Promis
     for (const site of sites) await createMissingLinks(site.session, site.name, site.linkCount, flags);
     for (const site of sites) await awaitLinks(site.session, site.name, site.linkCount, flags);
     // The question and the load balancers can take long enough for the sites to change.
-    await connectSites(await readPlan(), flags);
+    const current = await readPlan();
+    if (!isSame(standbyChanges(current), standbyChanges(plan)))
+      throw new PluginError(
+        "the settings have changed since the plan was shown: repeat this command, and check its plan",
+      );
+    await connectSites(current, flags);
   }
   session.printNote(await backupAdvice(plan.primary, plan.standby));
 }
@@ -158,6 +167,9 @@ function printManifests({ primary, standby }: PairPlan, users: readonly EtcdUser
 }
 
 function collectRange(text: string, previous: readonly string[] = []): readonly string[] {
+  if (previous.length > 0 && [...previous, text].includes(ANY_PEER))
+    throw new InvalidArgumentError(`Use either ranges or --peers ${ANY_PEER}.`);
+  if (text === ANY_PEER) return [text];
   const [, address = "", bits] = /^(.+)\/(\d{1,3})$/.exec(text) ?? [];
   if (isIP(address) === 0 || Number(bits) > (isIP(address) === 4 ? 32 : 128))
     throw new InvalidArgumentError("Use a range such as 10.0.0.0/16.");

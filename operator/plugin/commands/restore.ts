@@ -16,6 +16,7 @@ import { requireActive, type Progress } from "../follow.ts";
 import { relativeTime } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { parsePoint, describePoint, type PointInTime } from "../point-in-time.ts";
+import { settingLines } from "../add-standby/merge-settings.ts";
 import { portableSettings } from "../portable-settings.ts";
 import { printAftermath, standbyConsequence, wayBack } from "../replaced-data.ts";
 import { restoreProgress } from "../restore-progress.ts";
@@ -172,6 +173,8 @@ function forThisNamespace(session: Session, original: EtcdCluster): EtcdCluster 
       `warning: the new cluster does not get these settings, which belong to the namespace ${namespace}: ${omitted.join(", ")}. ${advice}`,
     );
   }
+  const lines = settingLines(restoreTemplate(cluster, undefined));
+  session.printNote([`The new cluster runs with these settings from the namespace ${namespace}:`, ...lines].join("\n"));
   return cluster;
 }
 

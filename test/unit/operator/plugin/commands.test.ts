@@ -442,6 +442,7 @@ describe("restore", () => {
     expect(stderr).toContain(
       "podSecurityContext, serviceAccount.name, env A, env B, env C, server.extraArgs max-txn-ops",
     );
+    expect(stderr).toContain(`env ${zone.name}: {`);
   });
 
   test.each([

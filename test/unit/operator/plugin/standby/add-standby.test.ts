@@ -211,6 +211,19 @@ describe("the network", () => {
     expect((await run(`${ADD} --peers 10.0.0.0/33`)).stderr).toContain("Use a range");
   });
 
+  test("of a cluster with listed clients is opened only on request", async () => {
+    createPrimary({ access: { clients: [{ podSelector: { matchLabels: { app: "shop" } } }] } });
+    for (const flags of ["", " --dry-run", " --peers any --peers 10.0.0.0/8"])
+      expect(await run(ADD + flags)).toMatchObject({ code: 1, stderr: expect.stringContaining("--peers any") });
+    expect([writesOf(east), writesOf(west)]).toEqual([[], []]);
+    await succeed(`${ADD} --peers 10.0.0.0/8`);
+    await succeed();
+    expect(partnerRule(east).from).toEqual([{ ipBlock: { cidr: "10.0.0.0/8" } }]);
+    await succeed(`${ADD} --peers any`);
+    await succeed();
+    for (const site of [east, west]) expect(partnerRule(site).from).toBeUndefined();
+  });
+
   test("is not opened behind a public load balancer, which the status reports too", async () => {
     createPrimary();
     world.prefixes.west = "203.0.113.";
@@ -320,6 +333,31 @@ describe("the settings of one site", () => {
     west.objects.delete("pods", "shop");
     await succeed();
     expect(west.cluster.spec).toMatchObject(NAMING);
+  });
+
+  test("are in the plan with their values, for a new standby and for a later change", async () => {
+    const podMetadata = { annotations: { "sidecar.example.test/image": "b\u001B[2K" } };
+    createPrimary({ ...NAMING, image: { repository: "example.test/a" }, podMetadata });
+    provideAll();
+    expect((await succeed()).stderr.split("\n").map((line) => line.trim())).toEqual(
+      expect.arrayContaining([
+        'image.repository: "example.test/a"',
+        'serviceAccount.name: "members"',
+        'env TOKEN: {"name":"TOKEN","valueFrom":{"secretKeyRef":{"key":"value","name":"token"}}}',
+        String.raw`podMetadata.annotations.sidecar.example.test/image: "b\u001b[2K"`,
+      ]),
+    );
+    patch(east, { image: { repository: "example.test/b" }, podMetadata: null });
+    const { stderr } = await succeed();
+    expect(stderr).toMatch(/image.repository: "example.test\/b"\n.*sidecar.example.test\/image: unset\n/);
+    expect(stderr).not.toContain("serviceAccount.name");
+  });
+
+  test("do not reach the standby if they change after the plan", async () => {
+    createPrimary();
+    east.kube.fail((call) => void (isWrite(call) && patch(east, { image: { repository: "example.test/late" } })));
+    expect(await run(ADD)).toMatchObject({ code: 1, stderr: expect.stringContaining("changed since the plan") });
+    expect([names(west, "clusters"), names(west, "secrets")]).toEqual([[], []]);
   });
 
   test("arrive with a later run once it has that, except the StorageClass", async () => {
