@@ -1,3 +1,4 @@
+{{- /* matchConstraints is atomic, so its defaults are written out. Otherwise Argo CD would see them as drift. */}}
 {{- /* Only an explicit false turns the guard off. */}}
 {{- $isGuarded := ne (toString .Values.guardNamespaces) "false" }}
 {{- $hasList := not (include "kvorum.watchesAll" .) }}
@@ -25,11 +26,15 @@ spec:
     apiVersion: kvorum.io/v1alpha1
     kind: EtcdCluster
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [DELETE]
         resources: [namespaces]
+        scope: "*"
   validations:
     {{- /* A listed namespace has a policy of its own, whose message has the further steps. */}}
     - expression: {{ ternary (printf "request.name in %s" (toJson .Values.watchNamespaces)) "false" $hasList | quote }}
@@ -59,11 +64,15 @@ metadata:
 spec:
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [kvorum.io]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE]
         resources: ["*"]
+        scope: "*"
   validations:
     - expression: {{ printf "request.namespace in %s" (toJson .Values.watchNamespaces) | quote }}
       messageExpression: >-
@@ -78,11 +87,15 @@ metadata:
 spec:
   failurePolicy: Ignore
   matchConstraints:
+    matchPolicy: Equivalent
+    namespaceSelector: {}
+    objectSelector: {}
     resourceRules:
       - apiGroups: [""]
         apiVersions: [v1]
         operations: [DELETE]
         resources: [namespaces]
+        scope: "*"
         resourceNames: {{ toJson .Values.watchNamespaces }}
   validations:
     - expression: "false"

@@ -1,5 +1,6 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { parseAllDocuments } from "yaml";
 import { KUBERNETES_MINOR } from "../../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
@@ -249,16 +250,17 @@ function checkCommonMetadata(server: BareApiServer): void {
 /** The right to write a store is the right to read the clusters' data, so no role may hide that. */
 function checkStoreWriters(): void {
   const roles = parseAllDocuments(template(["crds.install=false"]).text).flatMap((document) => document.toJS() ?? []);
-  const allows = ({ rules = [] }, resource: string, wanted: readonly string[]): boolean =>
-    rules.some(
-      ({ resources, verbs }) =>
-        [resource, "*"].some((name) => resources.includes(name)) &&
-        [...wanted, "*"].some((verb) => verbs.includes(verb)),
-    );
   const writers = roles.filter((role) => allows(role, "etcdbackupstores", ["create", "update", "patch"]));
   verdicts.check(
     writers.length > 0 && writers.every((role) => allows(role, "secrets", ["get"])),
     "every role that writes stores also reads Secrets",
+  );
+}
+
+function allows({ rules = [] }, resource: string, wanted: readonly string[]): boolean {
+  return rules.some(
+    ({ resources, verbs }) =>
+      [resource, "*"].some((name) => resources.includes(name)) && [...wanted, "*"].some((verb) => verbs.includes(verb)),
   );
 }
 
@@ -282,6 +284,7 @@ async function checkPolicies(server: BareApiServer): Promise<void> {
     ["apply", "--server-side", "--force-conflicts", "-f", "-"],
     template([`watchNamespaces={${watched}}`]).text,
   );
+  checkPolicyDefaults(server, template([`watchNamespaces={${watched}}`, "crds.install=false"]).text);
   const create = (namespace: string) =>
     dryRun(server, [`--namespace=${namespace}`, "-f", join(EXAMPLES, "cluster.yaml")]);
   const remove = (namespace: string) => server.kubectl(["delete", "namespace", namespace, "--dry-run=server"]);
@@ -295,6 +298,19 @@ async function checkPolicies(server: BareApiServer): Promise<void> {
     "a watched namespace cannot be deleted",
   );
   verdicts.check(remove(other).isDone, "an unwatched namespace can be deleted");
+}
+
+/** A default that the API server adds to an atomic field looks like drift to a tool that applies on the server side. */
+function checkPolicyDefaults(server: BareApiServer, rendered: string): void {
+  const objects = parseAllDocuments(rendered).flatMap((document) => document.toJS() ?? []);
+  for (const { kind, metadata, spec } of objects.filter((object) => object.kind.startsWith("ValidatingAdmission"))) {
+    const stored = JSON.parse(server.kubectl(["get", kind, metadata.name, "-o=json"]).text).spec;
+    const isSame = isDeepStrictEqual(stored, spec);
+    verdicts.check(
+      isSame,
+      `${kind} ${metadata.name} is stored as written${isSame ? "" : `: ${JSON.stringify(stored)}`}`,
+    );
+  }
 }
 
 /** Checks that a namespace cannot be deleted while it has a cluster, if the operator watches all namespaces. */
