@@ -1,6 +1,7 @@
 import { secretText } from "../certificates/secret-data.ts";
 import { secretKind } from "../kube/kinds.ts";
-import { LABELS } from "../types/names.ts";
+import { allowedOrigins, originOf } from "../plan/store/disclosures.ts";
+import { ANNOTATIONS, LABELS } from "../types/names.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 
 /** A Secret's data in base64, or why it cannot be used. */
@@ -8,30 +9,42 @@ export type ExternalSecret =
   | { readonly data: Readonly<Record<string, string>> }
   | { readonly reason: "SecretNotFound" | "SecretNotAllowed"; readonly message: string };
 
+/** Where a Secret is used, and which of its values is sent there. */
+export interface ExternalUse {
+  readonly endpoints: readonly string[];
+  readonly passwordKey?: string | undefined;
+}
+
 /**
  * Reads a Secret with the credentials of an external etcd. The Secret must carry an opt-in label. Otherwise, any user
  * who may create an EtcdBackup could have any password in the namespace sent to their own server.
- *
- * The label on a client certificate allows its use, and not that `passwordKey` has its private key sent as a password.
  */
 export async function externalSecret(
   { client }: Pick<ControllerDependencies, "client">,
   namespace: string,
   name: string,
-  passwordKey?: string,
+  { endpoints, passwordKey = "" }: ExternalUse,
 ): Promise<ExternalSecret> {
   const secret = await client.find(secretKind, { namespace, name });
   if (!secret) return { reason: "SecretNotFound", message: `the Secret ${name} does not exist in this namespace` };
-  const { data = {} } = secret;
-  if (secret.metadata.labels?.[LABELS.externalEtcd] === "true") {
-    const password = passwordKey !== undefined && Object.hasOwn(data, passwordKey) ? secretText(data, passwordKey) : "";
-    if (!password?.includes("PRIVATE KEY-----")) return { data };
-    const message = `${passwordKey ?? ""} in the Secret ${name} is a private key: set passwordKey to the key of a password`;
-    return { reason: "SecretNotAllowed", message };
+  const { metadata, data = {} } = secret;
+  if (metadata.labels?.[LABELS.externalEtcd] !== "true") {
+    const command = `kubectl label secret ${name} -n ${namespace} ${LABELS.externalEtcd}=true`;
+    return notAllowed(`the Secret ${name} may not be used for an external etcd: allow it with "${command}"`);
   }
-  const command = `kubectl label secret ${name} -n ${namespace} ${LABELS.externalEtcd}=true`;
-  return {
-    reason: "SecretNotAllowed",
-    message: `the Secret ${name} may not be used for an external etcd: allow it with "${command}"`,
-  };
+  const unlisted = endpoints.find((url) => allowedOrigins(metadata)?.includes(originOf(url)) === false);
+  if (unlisted !== undefined)
+    return notAllowed(
+      `the Secret ${name} may not be used for ${unlisted}: add that to its annotation ${ANNOTATIONS.sendTo}`,
+    );
+  // The label on a client certificate allows its use, which never reveals its key.
+  if (Object.hasOwn(data, passwordKey) && secretText(data, passwordKey)?.includes("PRIVATE KEY-----"))
+    return notAllowed(
+      `${passwordKey} in the Secret ${name} is a private key: set passwordKey to the key of a password`,
+    );
+  return { data };
+}
+
+function notAllowed(message: string): ExternalSecret {
+  return { reason: "SecretNotAllowed", message };
 }

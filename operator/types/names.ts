@@ -82,7 +82,7 @@ export const POLICY_FILE_KEY = "policy.json";
 
 /** The annotation keys that the operator writes or reads. */
 export const ANNOTATIONS = {
-  /** Set by a user on a Secret or a ServiceAccount: the URLs that a store may send its password or token to. */
+  /** Set by a user on a Secret or a ServiceAccount: the URLs that its password or token may be sent to. */
   sendTo: "kvorum.io/send-to",
   /** On the operator's Lease: since when the operator has required `sendTo`, as RFC 3339. */
   checksStoresSince: "kvorum.io/checks-stores-since",

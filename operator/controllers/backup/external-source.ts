@@ -23,7 +23,10 @@ export async function externalSource(
     ? requiredSecrets
     : []) {
     if (!reference) continue;
-    const secret = await externalSecret(dependencies, metadata.namespace, reference.name, sentKey);
+    const secret = await externalSecret(dependencies, metadata.namespace, reference.name, {
+      endpoints,
+      passwordKey: sentKey,
+    });
     if (!("data" in secret)) return { kind: "Unavailable", ...secret };
     if (anyOf.some((key) => Object.hasOwn(secret.data, key))) continue;
     const problem = `the Secret ${reference.name} has the keys ${Object.keys(secret.data).join(", ")}, but not ${anyOf.join(" or ")}`;

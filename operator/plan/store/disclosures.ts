@@ -48,7 +48,7 @@ export function disclosureProblem(
   presumed: readonly Disclosure[],
 ): string | undefined {
   const { kind, name, origin } = disclosure;
-  const allowed = metadata?.annotations?.[ANNOTATIONS.sendTo]?.split(",").map((url) => originOf(url.trim()));
+  const allowed = allowedOrigins(metadata);
   const isIssued = kind === "Secret" && (belongsToUser || metadata?.labels?.[LABELS.managedBy] === FIELD_MANAGER);
   if (allowed ? allowed.includes(origin) : !isIssued && includesDisclosure(presumed, disclosure)) return undefined;
   const credential = kind === "Secret" ? "password" : "token";
@@ -59,7 +59,12 @@ export function disclosureProblem(
   return `${cause}: if you trust that server, ${metadata ? "" : `create the ${kind} and `}run "${command}"`;
 }
 
+/** Returns the origins that a credential's annotation lists, or undefined if it has none. */
+export function allowedOrigins(metadata: ObservedCredential["metadata"]): readonly string[] | undefined {
+  return metadata?.annotations?.[ANNOTATIONS.sendTo]?.split(",").map((url) => originOf(url.trim()));
+}
+
 /** A URL that the API server accepts and Node does not has no origin, and no Job can call it. */
-function originOf(url: string): string {
+export function originOf(url: string): string {
   return URL.parse(url)?.origin ?? "";
 }

@@ -81,10 +81,10 @@ export function isTlsUrl(url: string): boolean {
 async function readLogin(
   dependencies: ControllerDependencies,
   namespace: string,
-  { userSecretRef, passwordKey }: TakeOverSpec,
+  { endpoints, userSecretRef, passwordKey }: TakeOverSpec,
 ): Promise<{ readonly user?: { readonly name: string; readonly password: string }; readonly problem?: string }> {
   if (!userSecretRef) return {};
-  const secret = await externalSecret(dependencies, namespace, userSecretRef.name, passwordKey);
+  const secret = await externalSecret(dependencies, namespace, userSecretRef.name, { endpoints, passwordKey });
   if (!("data" in secret)) return { problem: secret.message };
   const [name = "root", password] = ["username", passwordKey].map((key) =>
     Object.hasOwn(secret.data, key) ? secretText(secret.data, key)?.replace(/\r?\n$/, "") : undefined,
@@ -98,10 +98,10 @@ async function readLogin(
 async function readCertificates(
   dependencies: ControllerDependencies,
   namespace: string,
-  { tlsSecretRef }: TakeOverSpec,
+  { endpoints, tlsSecretRef }: TakeOverSpec,
 ): Promise<{ readonly certificates?: SourceCertificates; readonly problem?: string }> {
   if (!tlsSecretRef) return {};
-  const secret = await externalSecret(dependencies, namespace, tlsSecretRef.name);
+  const secret = await externalSecret(dependencies, namespace, tlsSecretRef.name, { endpoints });
   if (!("data" in secret)) return { problem: secret.message };
   const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => secretText(secret.data, name) || undefined);
   if (ca !== undefined && cert === undefined && key === undefined) return { certificates: { ca } };

@@ -177,13 +177,17 @@ test("a backup from the archive needs no annotation while a restore into a new c
   expect(simulation.objects.get("restores", "r").status.phase).toBe("Completed");
 });
 
-test("the private key of a client certificate is not sent to an external etcd as a password", async () => {
-  const metadata = { name: "client", labels: { "kvorum.io/external-etcd": "true" } };
-  simulation.objects.create("secrets", { kind: "Secret", metadata, data: simulation.readSecret("x-connection") });
-  const external = { endpoints: [`${OTHER}:2379`], userSecretRef: { name: "client" }, passwordKey: "tls.key" };
+test.each([
+  ["password", OWN, "Verified"],
+  ["password", `${OTHER}:2379`, "SecretNotAllowed"],
+  ["tls.key", OWN, "SecretNotAllowed"],
+])("a backup that sends a labeled Secret's %s to the etcd at %s is %s", async (passwordKey, endpoint, outcome) => {
+  const metadata = { labels: { "kvorum.io/external-etcd": "true" }, annotations: { [SEND_TO]: OWN } };
+  simulation.objects.patch("secrets", "login", { metadata, data: simulation.readSecret("x-connection") });
+  const external = { endpoints: [endpoint], userSecretRef: { name: "login" }, passwordKey };
   simulation.objects.create("backups", etcdBackup({ clusterRef: { name: "legacy" }, external }));
   await simulation.settle();
-  expect([outcomeOf("b"), wasSentTo(OTHER)]).toEqual(["SecretNotAllowed", false]);
+  expect([outcomeOf("b"), wasSentTo(endpoint)]).toEqual([outcome, outcome === "Verified"]);
 });
 
 const reports = () => simulation.objects.list("events").filter(({ reason }) => reason === "BackupDestinationChanged");
