@@ -287,7 +287,7 @@ spec:
                       description: Replace a member whose volume is tied to a Node that has not existed for this long, such as 10m. An unreachable or cordoned node does not count, nor does a volume that is tied only to a zone. The operator must be allowed to read Nodes and PersistentVolumes. If unset, the operator waits for you.
                 resources:
                   type: object
-                  description: "Resource requests and limits of each member's container. A new cluster requests cpu: 100m and memory: 256Mi, unless this field or a LimitRange has a value for that resource."
+                  description: "Resource requests and limits of each member's container. A new cluster requests cpu: 100m and memory: 256Mi, unless this field has a value for that resource, or a LimitRange would refuse the request."
                   properties:
                     requests:
                       type: object

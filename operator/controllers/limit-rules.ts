@@ -1,4 +1,5 @@
-import type { LimitRule, Platform } from "../resources/platform.ts";
+import type { Platform } from "../resources/platform.ts";
+import type { LimitRule } from "../types/limit-range.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
 import { BY_NAMESPACE } from "./informers.ts";
 

@@ -1,3 +1,5 @@
+import type { LimitRule } from "../types/limit-range.ts";
+
 /** The operator's own settings that affect the objects and pods that it creates. */
 export interface Platform {
   /** The operator's own image, which the Jobs and, by default, the members also run. */
@@ -21,10 +23,3 @@ export interface Platform {
   /** For a Job or an archiver, the rules of the LimitRanges in its namespace. */
   readonly limitRules?: readonly LimitRule[];
 }
-
-/** An entry of a LimitRange. Each field has a quantity for some resources. */
-export type LimitRule = Readonly<
-  Partial<
-    Record<"min" | "max" | "default" | "defaultRequest" | "maxLimitRequestRatio", Readonly<Record<string, string>>>
-  >
->;

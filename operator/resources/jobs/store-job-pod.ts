@@ -1,11 +1,11 @@
 import { POD_UID_VARIABLE } from "../../types/names.ts";
-import { quantityValue } from "../../types/schema/quantity.ts";
+import { admittedRequests } from "../../types/limit-range.ts";
 import type { EtcdBackupStore } from "../../types/store/etcd-backup-store.ts";
 import type { EtcdClusterTemplate } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { PodSecurity, PodSpec, Resources, Volume } from "../kubernetes-objects.ts";
 import { memberResources } from "../pod/member-resources.ts";
 import { nodeConstraints } from "../pod/placement.ts";
-import type { LimitRule, Platform } from "../platform.ts";
+import type { Platform } from "../platform.ts";
 import { CONTAINER_SECURITY, podSecurity } from "../pod/pod-security.ts";
 import type { StoreAccess } from "./store-access.ts";
 
@@ -49,7 +49,8 @@ export function jobResources({ spec }: EtcdBackupStore): Resources | undefined {
  * other image would get the store's credentials, and might not support the command.
  */
 export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec {
-  const { name, command, access, cluster, resources = defaultResources(platform) } = inputs;
+  const { name, command, access, cluster } = inputs;
+  const resources = inputs.resources ?? { requests: admittedRequests(DEFAULT_REQUESTS, platform.limitRules) };
   const pullSecrets = cluster?.image.pullSecrets ?? [];
   const { jobs } = inputs.store.spec;
   const serviceAccountName = access.serviceAccountName ?? jobs?.serviceAccountName ?? cluster?.serviceAccount?.name;
@@ -82,24 +83,6 @@ export function storeJobPod(inputs: StorePodInputs, platform: Platform): PodSpec
     ],
     volumes: [{ name: "tmp", emptyDir: {} }, ...volumes],
   };
-}
-
-/**
- * Leaves out a request that a LimitRange would refuse, so that its default applies. Any other stays, because that
- * default may be too large for the namespace's quota.
- */
-function defaultResources({ limitRules = [] }: Platform): Resources {
-  const requests = Object.entries(DEFAULT_REQUESTS).filter(
-    ([name, quantity]) => !limitRules.some((rule) => refuses(rule, name, quantityValue(quantity) ?? 0)),
-  );
-  return { requests: Object.fromEntries(requests) };
-}
-
-/** The API server gives a rule that has a `max` a `default`, which becomes the container's limit. */
-function refuses(rule: LimitRule, name: string, request: number): boolean {
-  const read = (field: keyof LimitRule): number | undefined => quantityValue(rule[field]?.[name] ?? "");
-  const [min = 0, limit = request, ratio = Infinity] = [read("min"), read("default"), read("maxLimitRequestRatio")];
-  return request < min || request > limit || limit > request * ratio;
 }
 
 /** Returns the security context of a volume store's own Jobs, or undefined if the store is no volume or sets no IDs. */

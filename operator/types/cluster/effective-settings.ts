@@ -5,6 +5,7 @@ import type { EtcdCluster } from "./etcd-cluster.ts";
 import { wasBootstrapped } from "./incarnation.ts";
 import { isAwaitingPartner } from "./partner-state.ts";
 import type { Settings } from "./settings-schema.ts";
+import { admittedRequests, type LimitRule } from "../limit-range.ts";
 import { durationMs } from "../schema/duration.ts";
 
 /** What applies where a cluster's spec is silent. */
@@ -26,8 +27,8 @@ export interface SettingsEvidence {
   readonly adopted?: KnownDefaults;
   /** What the members of the primary run with. */
   readonly primary?: KnownDefaults;
-  /** The resources for which a LimitRange of the namespace has rules. */
-  readonly limitedResources?: readonly string[];
+  /** The rules of the namespace's LimitRanges. */
+  readonly limitRules?: readonly LimitRule[];
 }
 
 /** The settings to apply, and the defaults that went into them. */
@@ -72,7 +73,10 @@ export function effectiveSettings(cluster: EtcdCluster, evidence: SettingsEviden
   const defaults: Defaults = { ...STORED, ...Object.fromEntries(known) };
   const { server, tls, access, maintenance, disruption, resources } = cluster.spec;
   const autoCompaction = server.autoCompaction ?? compactionWith(defaults.retention);
-  const requests = requestsWith(resources, defaults.hasRequests ? DEFAULT_REQUESTS : {}, evidence.limitedResources);
+  const requests = requestsWith(
+    resources,
+    defaults.hasRequests ? admittedRequests(DEFAULT_REQUESTS, evidence.limitRules) : {},
+  );
   const settings = {
     compatibility: server.compatibility ?? defaults.compatibility,
     ...(autoCompaction && { autoCompaction }),
@@ -147,15 +151,12 @@ function compactionWith(retention: string): Settings["autoCompaction"] {
   return { mode: /^\d+$/.test(retention) ? "Revision" : "Periodic", retention };
 }
 
-/** A limit implies a request of the same size, and a LimitRange may supply one or refuse ours. */
+/** A limit implies a request of the same size. */
 function requestsWith(
   resources: EtcdClusterSpec["resources"],
   defaults: Readonly<Record<string, string>>,
-  limitedResources: readonly string[] = [],
 ): Readonly<Record<string, string>> {
-  const unset = Object.entries(defaults).filter(
-    ([name]) => resources?.limits?.[name] === undefined && !limitedResources.includes(name),
-  );
+  const unset = Object.entries(defaults).filter(([name]) => resources?.limits?.[name] === undefined);
   const requests = [...unset, ...Object.entries(resources?.requests ?? {})];
   return Object.fromEntries(requests.map(([name, quantity]) => [name, String(quantity)]));
 }

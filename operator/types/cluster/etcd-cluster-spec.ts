@@ -215,7 +215,7 @@ export const ETCD_CLUSTER_TEMPLATE = {
     resources: {
       ...RESOURCES,
       description:
-        "Resource requests and limits of each member's container. A new cluster requests cpu: 100m and memory: 256Mi, unless this field or a LimitRange has a value for that resource.",
+        "Resource requests and limits of each member's container. A new cluster requests cpu: 100m and memory: 256Mi, unless this field has a value for that resource, or a LimitRange would refuse the request.",
     },
     scheduling: SCHEDULING,
     podMetadata: POD_METADATA,

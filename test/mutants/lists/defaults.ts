@@ -76,10 +76,10 @@ export const DEFAULT_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "default-requests-over-limit-range",
-    rule: "The default requests yield to a LimitRange.",
+    rule: "The default requests yield to a LimitRange that would refuse them.",
     file: "operator/types/cluster/effective-settings.ts",
-    find: " && !limitedResources.includes(name)",
-    replace: "",
+    find: "admittedRequests(DEFAULT_REQUESTS, evidence.limitRules)",
+    replace: "DEFAULT_REQUESTS",
     tests: "test/unit/operator/types/effective-settings.test.ts",
   },
 ];

@@ -15,6 +15,7 @@ import { checkLargestPolicy, checkPolicyFlags, INVALID_POLICIES } from "./policy
 import { INVALID_STORES } from "./stores.ts";
 import { VALID } from "./valid.ts";
 import { cluster, restore, schedule, type Manifest } from "./manifests.ts";
+import { checkLimitRanges } from "./limit-ranges.ts";
 import { checkManual } from "./manual.ts";
 import { checkBuiltObjects } from "./objects.ts";
 import { INVALID_PLATFORM_SETTINGS, VALID_PLATFORM_SETTINGS } from "./platform.ts";
@@ -27,6 +28,7 @@ import { INVALID_PLATFORM_SETTINGS, VALID_PLATFORM_SETTINGS } from "./platform.t
  * - Every field has a description.
  * - The scale subresource works.
  * - The objects that the operator builds for a cluster are accepted.
+ * - A LimitRange admits the default requests.
  */
 /**
  * Lines that the API server adds to an error: skipped rules, the scale subresource's duplicate of the error, and the
@@ -62,6 +64,7 @@ await verdicts.conclude(async () => {
     checkStatus(server);
     checkColumns(server);
     checkBuiltObjects(server, verdicts);
+    checkLimitRanges(server, verdicts);
     checkManual(server, verdicts);
   } finally {
     await server.stop();

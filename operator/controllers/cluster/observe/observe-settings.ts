@@ -24,7 +24,6 @@ export function observeSettings(
   const { name, namespace } = cluster.metadata;
   const template = objects.statefulSet?.spec?.template;
   const claims = objects.claims.flatMap(({ claim }) => (claim.metadata.deletionTimestamp === undefined ? [claim] : []));
-  const rules = limitRules({ informers }, namespace);
   return effectiveSettings(cluster, {
     applied: {
       ...(template && { compatibility: podEtcdRelease(template), tlsMode: podTlsMode(template) }),
@@ -33,9 +32,6 @@ export function observeSettings(
     hasTemplate: template !== undefined,
     adopted: { ...adoptedRecord(cluster, objects).settings, networkPolicy: readRecord(claims).settings.networkPolicy },
     primary,
-    // The API server gives a rule that has a `default` or a `max` a `defaultRequest`.
-    limitedResources: rules.flatMap(({ defaultRequest, min, max, maxLimitRequestRatio }) =>
-      Object.keys({ ...defaultRequest, ...min, ...max, ...maxLimitRequestRatio }),
-    ),
+    limitRules: limitRules({ informers }, namespace),
   });
 }

@@ -80,15 +80,15 @@ test("0s turns the compaction off, and removing it brings the default back", asy
   expect(settingsOfPod()).toEqual(NEW);
 });
 
-test("the requests yield to a LimitRange, also to a later one", async () => {
+test("the requests yield to a LimitRange that would refuse them, also to a later one", async () => {
   const limitRange = (name, limit) =>
     simulation.objects.create("limitRanges", { metadata: { name }, spec: { limits: [limit] } });
-  limitRange("memory", { type: "Container", defaultRequest: { memory: "200Mi" } });
+  limitRange("memory", { type: "Container", default: { memory: "200Mi" }, defaultRequest: { memory: "200Mi" } });
   await createHealthyCluster(simulation, SPEC);
   expect(settingsOfPod().requests).toEqual({ cpu: "100m" });
   limitRange("cpu", { type: "Pod", min: { cpu: "1" } });
   await simulation.settle();
-  expect(settingsOfPod().requests).toBeUndefined();
+  expect(settingsOfPod().requests).toEqual({ cpu: "1000m" });
 });
 
 test("a stored cluster gets no default from an upgrade, a new StatefulSet or a recovery", async () => {

@@ -72,14 +72,19 @@ test.each([
   expect(compacts(settingsOf({ server: { autoCompaction: { retention } } }))).toBe(expected);
 });
 
+/** Returns an entry of a LimitRange that sets only `max`, as the API server stores it. */
+const defaultedTo = (max) => ({ type: "Container", max, default: max, defaultRequest: max });
+
 test.each([
   [{ requests: { cpu: 2 } }, [], { cpu: "2", memory: "256Mi" }],
   [{ limits: { memory: "128Mi" } }, [], { cpu: "100m" }],
-  [{}, ["memory"], { cpu: "100m" }],
-  [{}, ["cpu", "memory"], undefined],
-  [{ requests: { memory: "1Gi" } }, ["cpu", "memory"], { memory: "1Gi" }],
-])("with the resources %j and a LimitRange for %j, the requests are %j", (resources, limitedResources, expected) => {
-  expect(settingsOf({ resources }, {}, { limitedResources }).requests).toEqual(expected);
+  [{}, [defaultedTo({ cpu: "8", memory: "32Gi" })], { cpu: "100m", memory: "256Mi" }],
+  [{}, [{ type: "Pod", min: { cpu: "1", memory: "4Mi" } }], { cpu: "1000m", memory: "256Mi" }],
+  [{}, [defaultedTo({ memory: "128Mi" })], { cpu: "100m" }],
+  [{}, [defaultedTo({ cpu: "50m", memory: "128Mi" })], undefined],
+  [{ requests: { memory: "1Gi" } }, [defaultedTo({ cpu: "50m", memory: "128Mi" })], { memory: "1Gi" }],
+])("with the resources %j and the LimitRange %j, the requests are %j", (resources, limitRules, expected) => {
+  expect(settingsOf({ resources }, {}, { limitRules }).requests).toEqual(expected);
 });
 
 test.each([

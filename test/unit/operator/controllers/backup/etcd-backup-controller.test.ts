@@ -39,9 +39,12 @@ async function completeUpload(): Promise<void> {
 
 describe("a backup", () => {
   test.each([
-    [{ min: { cpu: "100m" } }, { memory: "128Mi" }],
+    [{ min: { cpu: "100m" }, defaultRequest: { cpu: "100m" } }, { memory: "128Mi" }],
     [{ default: { memory: "100Mi" } }, { cpu: "50m" }],
-    [{ default: { cpu: "1", memory: "256Mi" }, maxLimitRequestRatio: { cpu: "4", memory: "2" } }, { memory: "128Mi" }],
+    [
+      { default: { cpu: "1", memory: "256Mi" }, maxLimitRequestRatio: { cpu: "4", memory: "2" } },
+      { cpu: "250m", memory: "128Mi" },
+    ],
     [
       { min: { cpu: "50m" }, default: { cpu: "2", memory: "2Gi" } },
       { cpu: "50m", memory: "128Mi" },
