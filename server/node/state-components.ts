@@ -131,7 +131,8 @@ function flushPreparation(
   { replica }: Recovered,
   log: () => Log,
 ): () => Promise<unknown> | undefined {
-  let [isStandbyRecorded, wasUnfinished, isMarked] = [false, false, false];
+  let isStandbyRecorded = false;
+  let [wasUnfinished, isMarked] = [false, false];
   return () => {
     const { membership, mvcc } = replica.machine;
     const writes: Promise<void>[] = [];

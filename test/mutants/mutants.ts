@@ -6,6 +6,7 @@ import { EARLY_COMMIT_MUTANTS } from "./lists/early-commits.ts";
 import { ETCD_PEER_MUTANTS } from "./lists/etcd-peers.ts";
 import { GUARD_MUTANTS } from "./lists/guards.ts";
 import { LEASE_MUTANTS } from "./lists/leases.ts";
+import { PIECE_MUTANTS } from "./lists/pieces.ts";
 import { PROPOSAL_MUTANTS } from "./lists/proposals.ts";
 import { READ_MUTANTS } from "./lists/reads.ts";
 import { SEEDING_MUTANTS } from "./lists/seeding.ts";
@@ -25,6 +26,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STANDBY_MUTANTS,
   ...ETCD_PEER_MUTANTS,
   ...STORE_MUTANTS,
+  ...PIECE_MUTANTS,
   ...DISASTER_MUTANTS,
   ...SEEDING_MUTANTS,
   ...ACCESS_MUTANTS,
