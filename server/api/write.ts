@@ -2,6 +2,8 @@ import { create, isMessage } from "@bufbuild/protobuf";
 import type { ResponseMessage } from "../apply/outcome.ts";
 import type { Caller } from "../auth/caller.ts";
 import { DomainError } from "../base/domain-error.ts";
+import type { Revision } from "../base/ids.ts";
+import type { Deferred } from "../mvcc/deferred.ts";
 import type { Node } from "../node/node.ts";
 import type { Command } from "../replica/command.ts";
 import { InternalRaftRequestSchema, type InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
@@ -46,16 +48,34 @@ export async function writeAs<T extends ResponseMessage>(
   const { fault, response } = outcome;
   if (fault !== undefined) throw new DomainError(fault);
   if (!response) throw new Error("invariant violated: a client's request has a response");
+  return respond(node, response as Deferred<T>, context, changeCountOf(outcome) > 0 ? outcome.revision : undefined);
+}
+
+/**
+ * Builds the response of an applied command. It may wait for memory, so it must not keep the outcome: the changes of a
+ * tiny request can hold megabytes of stored values.
+ */
+function respond<T extends ResponseMessage>(
+  node: Node,
+  response: Deferred<T>,
+  context: CallContext,
+  changedAt: Revision | undefined,
+): T | Promise<T> {
+  const fail = (error: unknown): never => {
+    // A canceled call has no client left to tell.
+    if (!(error instanceof DomainError) || error.fault === "canceled" || changedAt === undefined) throw error;
+    const applied = `(the write was applied, at revision ${String(changedAt)})`;
+    throw new DomainError(error.fault, { cause: error, detail: `${error.detail ?? ""} ${applied}`.trimStart() });
+  };
   try {
     const resolved = node.resolve(response, context);
-    const ready = (resolved instanceof Promise ? await resolved : resolved) as T;
-    const finalized = finalizeResponse(node, ready, context);
-    return finalized instanceof Promise ? await finalized : finalized;
+    const finalized =
+      resolved instanceof Promise
+        ? resolved.then((ready) => finalizeResponse(node, ready, context))
+        : finalizeResponse(node, resolved, context);
+    return finalized instanceof Promise ? finalized.catch(fail) : finalized;
   } catch (error) {
-    // A canceled call has no client left to tell.
-    if (!(error instanceof DomainError) || error.fault === "canceled" || changeCountOf(outcome) === 0) throw error;
-    const applied = `(the write was applied, at revision ${String(outcome.revision)})`;
-    throw new DomainError(error.fault, { cause: error, detail: `${error.detail ?? ""} ${applied}`.trimStart() });
+    return fail(error);
   }
 }
 

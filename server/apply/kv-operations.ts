@@ -101,7 +101,7 @@ export function* deleteRange(
   const header = revisionHeader(txn.currentRevision);
   const deleted = txn.changeCount - changesBefore;
   if (!viewBefore || deleted === 0) return resolvedDeferred(deletionResponse(header, BigInt(deleted)));
-  return { make: () => deletionResponseWithPrevious(header, records, viewBefore(), request) };
+  return { make: () => deletionResponseWithPrevious(header, records, viewBefore, request) };
 }
 
 function* deletionResponseWithPrevious(

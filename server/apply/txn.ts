@@ -174,7 +174,7 @@ function* executeOp(
 function rangeOp(txn: WriteTxn, context: TxnContext, request: RangeRequest): Deferred<ResponseOp> {
   txn.countRange();
   const view = txn.viewForResponse();
-  return { make: () => readRangeOp(view(), context, request) };
+  return { make: () => readRangeOp(view, context, request) };
 }
 
 function checkRange(view: RangeView, request: RangeRequest): void {

@@ -131,26 +131,23 @@ export class WriteTxn {
   }
 
   /**
-   * Returns a function that gives the store as the transaction sees it now. Call it after `write`. A response plans its
-   * ranges there, so that applying the entry keeps no versions for it.
+   * Returns the store as the transaction sees it now, for use after `write`. A response plans its ranges there, so that
+   * applying the entry keeps no versions for it. The view does not keep the transaction in memory.
    */
-  viewForResponse(): () => RangeView {
+  viewForResponse(): RangeView {
     const { changeCount, currentRevision } = this;
     const view = this.#view;
-    const { compactRevision, compatibility } = view;
-    return () => ({
-      index:
-        changeCount === 0 || changeCount === this.changeCount
-          ? this.#targets.index
-          : new PartialRevision(this.#targets.index, this.#main, changeCount),
+    const { index } = this.#targets;
+    return {
+      index: changeCount === 0 ? index : new PartialRevision(index, this.#main, changeCount),
       currentRevision,
-      compactRevision,
+      compactRevision: view.compactRevision,
       get cleanedRevision() {
         return view.cleanedRevision;
       },
-      compatibility,
+      compatibility: view.compatibility,
       countRange: () => undefined,
-    });
+    };
   }
 
   /** The number of ranges, puts and deletions so far. */

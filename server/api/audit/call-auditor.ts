@@ -82,7 +82,8 @@ export class CallAuditor implements CallAudit {
   onApplied(write: AppliedWrite): void {
     this.#isProposalPending = false;
     if (changeCountOf(write) === 0) return;
-    this.#write = write;
+    // The changes hold their values, which nothing counts while the call's response waits for memory.
+    this.#write = { ...write, changes: write.changes.map(({ name, version }) => ({ name, version })) };
     if (!this.#method.waitsInQueue) return;
     void this.#record(undefined, undefined);
     this.#write = undefined;

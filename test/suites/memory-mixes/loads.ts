@@ -137,6 +137,11 @@ async function putSmallKeys(connection, turn, lease = 0n) {
 export const LOADS = {
   puts: { run: repeated("put", KV.method.put, (key, value) => ({ key, value })) },
   "puts with previous values": { run: repeated("swap", KV.method.put, (key, value) => ({ key, value, prevKv: true })) },
+  "kept values with previous values": {
+    run: repeated("keep", KV.method.txn, (key) => ({
+      success: [put({ key, ignoreValue: true, prevKv: true }), range({ key })],
+    })),
+  },
   "compressed puts": {
     run({ connection, data }) {
       const body = data.body("gzip", 0, (key) => {

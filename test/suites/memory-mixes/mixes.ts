@@ -52,6 +52,15 @@ export const KNOWN_MIXES = {
       { kind: "watchers of previous values", workers: 2, connections: 2, host: 2 },
     ],
   },
+  "waiting-rewrites": {
+    ...ONE_MEMBER,
+    mebibytes: 256,
+    keys: 20,
+    loads: [
+      { kind: "kept values with previous values", workers: 300, connections: 4, host: 2 },
+      { kind: "slow lists", workers: 8, connections: 8, host: 2 },
+    ],
+  },
   "json-gateway": {
     ...ONE_MEMBER,
     mebibytes: 256,

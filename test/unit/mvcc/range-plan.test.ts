@@ -55,7 +55,7 @@ test("finding the newest key does not reserve memory for all keys", () => {
 
 test.each([
   ["a read", (mvcc) => mvcc.currentView()],
-  ["a transaction", (mvcc) => mvcc.beginWrite().viewForResponse()()],
+  ["a transaction", (mvcc) => mvcc.beginWrite().viewForResponse()],
 ])("a long range of %s fails only if a compaction passes its revision during a pause", (_, viewOf) => {
   const compacting = new TestMachine();
   for (let i = 0; i < 6000; i++) compacting.put(String(i), "");
