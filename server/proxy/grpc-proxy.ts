@@ -13,6 +13,8 @@ import { bindKvProxy, kvProxy } from "./services/kv-proxy.ts";
 import { LeaderWatch } from "./upstream/leader-watch.ts";
 import { leaseProxy } from "./services/lease-proxy.ts";
 import { leasingKv, type LeasingKv } from "./leasing/leasing-kv.ts";
+import { ACCESS_CHECK_MS } from "./leasing/leasing-session.ts";
+import { MAX_AGE_MS } from "./services/range-cache.ts";
 import { registerProxyMetrics } from "./monitoring/proxy-metrics.ts";
 import { ProxyRegistry, type RegisteredProxy } from "./services/proxy-registry.ts";
 import { RevisionOrder } from "./upstream/revision-order.ts";
@@ -71,7 +73,9 @@ export async function grpcProxy(options: GrpcProxyOptions): Promise<GrpcProxy> {
   const leasing = createLeasing(options, kv, leases, namespace);
   const clientKv = leasing?.kv ?? kv;
   const registry = self && group && new ProxyRegistry({ leases, kv: clientKv, openWatch, logger, self, ...group });
-  const { service, counts } = kvProxy(namespace || order || leasing ? clientKv : relayingKv(upstream));
+  // The cache can get its responses from the leasing layer, so the two share one limit.
+  const maxAgeMs = leasing ? MAX_AGE_MS - ACCESS_CHECK_MS : MAX_AGE_MS;
+  const { service, counts } = kvProxy(namespace || order || leasing ? clientKv : relayingKv(upstream), maxAgeMs);
   registerProxyMetrics(metrics, counts, ranges);
   const methods = [
     ...bindKvProxy(service),

@@ -21,6 +21,8 @@ const TTL_SECONDS = 60;
 const CLOCK_DRIFT_MS = 500;
 /** The delay before retrying a lease renewal or the start of a session. */
 const RETRY_PAUSE_MS = 1000;
+/** How often a session asks whether the cluster still serves callers without a user. etcd ends no watch to say so. */
+export const ACCESS_CHECK_MS = 500;
 /** How long a shutdown waits for the cluster to revoke the lease. */
 const CLOSE_TIMEOUT_MS = 2000;
 
@@ -108,7 +110,7 @@ export class LeasingSession {
     this.#session = session;
     logger.info("started a leasing session", { lease: leaseId.toString(16), "lease-ttl": ttlSeconds });
     try {
-      return await Promise.race([watch.ended, this.#keepAlive(session, signal)]);
+      return await Promise.race([watch.ended, this.#keepAlive(session, signal), this.#checkAccess(signal)]);
     } catch (error) {
       return messageOf(error);
     } finally {
@@ -118,6 +120,18 @@ export class LeasingSession {
       onEnd();
       // Revoke the lease so that other proxies need not wait for it to expire. A failure only delays them.
       await Promise.race([leases.revoke(leaseId).catch(() => undefined), timing.sleep(RETRY_PAUSE_MS)]);
+    }
+  }
+
+  /** Rejects once the cluster refuses a read. While it is unreachable, the lease limits the session. */
+  async #checkAccess(signal: AbortSignal): Promise<string> {
+    const { checkReadAccess, timing } = this.#options;
+    for (;;) {
+      await timing.sleep(ACCESS_CHECK_MS, signal);
+      if (signal.aborted) return "the proxy is shutting down";
+      await checkReadAccess().catch((error: unknown) => {
+        if (!isTransientFailure(error)) throw error;
+      });
     }
   }
 

@@ -16,7 +16,7 @@ import { Code, RpcError } from "../../rpc/status.ts";
 import { tokenOf } from "../../rpc/token-of.ts";
 import { changedByTxn } from "../keys/changed-keys.ts";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
-import { RangeCache, type PendingRange } from "./range-cache.ts";
+import { MAX_AGE_MS, RangeCache, type PendingRange } from "./range-cache.ts";
 import type { Origin } from "../upstream/upstream.ts";
 import type { RelayingKv } from "../upstream/upstream-kv.ts";
 
@@ -39,8 +39,8 @@ export interface KvProxy {
  * Creates the proxy's KV service. It forwards requests to the cluster, and serves serializable reads from a cache of
  * earlier responses when it can.
  */
-export function kvProxy(kv: RelayingKv): KvProxy {
-  const cache = new RangeCache();
+export function kvProxy(kv: RelayingKv, maxAgeMs = MAX_AGE_MS): KvProxy {
+  const cache = new RangeCache({ maxAgeMs });
   const counts = {
     hits: 0,
     misses: 0,

@@ -1,5 +1,6 @@
 import { Lease, type LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from "../../proto/gen/rpc_pb.js";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
+import { tokenOf } from "../../rpc/token-of.ts";
 import type { KeyNamespace } from "../keys/key-namespace.ts";
 import type { LeaderWatch } from "../upstream/leader-watch.ts";
 import { LeaseRenewals } from "../upstream/lease-renewals.ts";
@@ -16,17 +17,12 @@ export interface LeaseProxyDependencies {
 }
 
 /**
- * Creates the proxy's Lease service. Renewals share upstream streams, and a lease's key list includes only keys in the
- * namespace.
+ * Creates the proxy's Lease service. Callers without a token share an upstream stream, and a lease's key list includes
+ * only keys in the namespace.
  */
 export function leaseProxy({ upstream, namespace, leader }: LeaseProxyDependencies): Implementation<typeof Lease> {
   const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseLeases } = Lease.method;
-  const renewals = new Map<string | undefined, LeaseRenewals>();
-  const renewalsForToken = (token: string | undefined): LeaseRenewals => {
-    const tokenRenewals = renewals.get(token) ?? new LeaseRenewals(upstream, token);
-    renewals.set(token, tokenRenewals);
-    return tokenRenewals;
-  };
+  const anonymousRenewals = new LeaseRenewals(upstream, undefined);
   return {
     leaseGrant: (request, call) => upstream.unary(leaseGrant, request, call),
     leaseRevoke: (request, call) => upstream.unary(leaseRevoke, request, call),
@@ -37,16 +33,16 @@ export function leaseProxy({ upstream, namespace, leader }: LeaseProxyDependenci
       return response;
     },
     async leaseKeepAlive(call) {
-      const token = call.metadata("token");
-      const sharedRenewals = renewalsForToken(token);
+      const token = tokenOf(call);
+      // A member's stream outlasts its token, so sharing one would let an expired token start new renewals.
+      const renewals = token === undefined ? anonymousRenewals : new LeaseRenewals(upstream, token);
       const guard = leader.guard(call);
-      sharedRenewals.join();
+      renewals.join();
       try {
-        await Promise.race([keepAlive(call, sharedRenewals), ...(guard ? [guard.lost] : [])]);
+        await Promise.race([keepAlive(call, renewals), ...(guard ? [guard.lost] : [])]);
       } finally {
         guard?.stop();
-        sharedRenewals.leave();
-        if (sharedRenewals.isUnused) renewals.delete(token);
+        renewals.leave();
       }
     },
   };

@@ -10,12 +10,15 @@ import type { Relayed } from "../upstream/upstream-kv.ts";
  * The maximum number of cached responses (etcd's DefaultMaxEntries). The least recently used response is evicted first.
  */
 const MAX_ENTRIES = 2048;
+/** Only the cluster knows of writes that bypass the proxy, and whether it still serves callers without a user. */
+export const MAX_AGE_MS = 1000;
 /** A full cache evicts this share at once, because a Map passes over all deleted entries to find its oldest. */
 const EVICTED_SHARE = 1 / 64;
 
 interface Entry extends KeySpan {
   readonly id: string;
   readonly response: Relayed<RangeResponse>;
+  readonly expiryMs: number;
 }
 
 /** A range request in flight whose response may be cached. The caller must always call `discard`. */
@@ -27,8 +30,8 @@ export interface PendingRange {
 }
 
 /**
- * Caches range responses for serializable reads. Writes through this proxy invalidate the affected entries. As in
- * etcd's proxy, writes that bypass it are not detected.
+ * Caches range responses for serializable reads. Writes through this proxy invalidate the affected entries. An entry
+ * expires `maxAgeMs` after its request was sent.
  *
  * Unlike etcd's proxy, this cache does not store a response whose keys were written while the request was in flight.
  */
@@ -41,9 +44,11 @@ export class RangeCache {
   readonly #byKey = new Map<ByteString | undefined, Set<Entry>>();
   readonly #pending = new Set<KeySpan & { isStale: boolean }>();
   readonly #maxEntries: number;
+  readonly #maxAgeMs: number;
   #compactedRevision = -1n;
 
-  constructor(maxEntries = MAX_ENTRIES) {
+  constructor({ maxEntries = MAX_ENTRIES, maxAgeMs = MAX_AGE_MS } = {}) {
+    this.#maxAgeMs = maxAgeMs;
     this.#maxEntries = maxEntries;
   }
 
@@ -62,7 +67,10 @@ export class RangeCache {
       throw new DomainError("compacted");
     }
     const entry = this.#entries.get(id);
-    if (!entry) return undefined;
+    if (!entry || entry.expiryMs <= performance.now()) {
+      this.#remove(entry);
+      return undefined;
+    }
     // A Map keeps insertion order, so reinserting marks the entry as most recently used.
     this.#entries.delete(id);
     this.#entries.set(id, entry);
@@ -71,7 +79,7 @@ export class RangeCache {
 
   /** Starts tracking a range request that is about to be sent to the cluster. */
   begin(request: RangeRequest): PendingRange {
-    const pending = { ...spanOf(request), isStale: false };
+    const pending = { ...spanOf(request), isStale: false, expiryMs: performance.now() + this.#maxAgeMs };
     this.#pending.add(pending);
     return {
       store: (response) => {
@@ -98,11 +106,15 @@ export class RangeCache {
     if (revision > this.#compactedRevision) this.#compactedRevision = revision;
   }
 
-  #add(request: RangeRequest, { from, to }: KeySpan, response: Relayed<RangeResponse>): void {
+  #add(
+    request: RangeRequest,
+    { from, to, expiryMs }: Omit<Entry, "id" | "response">,
+    response: Relayed<RangeResponse>,
+  ): void {
     const hasFixedRevision = request.revision !== 0n;
     if (hasFixedRevision && request.revision <= this.#compactedRevision) return;
     const id = cacheKey(request);
-    const entry = { id, from, to, response };
+    const entry = { id, from, to, response, expiryMs };
     this.#remove(this.#entries.get(id));
     this.#entries.set(id, entry);
     const key = onlyKey(entry);

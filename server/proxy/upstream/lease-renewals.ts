@@ -25,7 +25,7 @@ interface Renewal extends PromiseWithResolvers<LeaseKeepAliveResponse> {
 }
 
 /**
- * Renews leases for all clients that use the same token. They share one stream to the cluster, with at most one renewal
+ * Renews leases for one or more client streams. They share one stream to the cluster, with at most one renewal
  * per lease in flight.
  */
 export class LeaseRenewals {
@@ -55,6 +55,7 @@ export class LeaseRenewals {
     if (this.#userCount > 0) return;
     this.#stream?.cancel();
     this.#stream = undefined;
+    this.#pendingRenewals.clear();
   }
 
   /**

@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
+import { ACCESS_CHECK_MS } from "../../../server/proxy/leasing/leasing-session.ts";
 import type { Client } from "../../../server/client/client.ts";
 import { CompareSchema, type TxnResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { forAll } from "../../support/harness/lifetime.ts";
@@ -21,8 +22,9 @@ import type { RunningProxy } from "./running-proxy.ts";
  * ownership under the leasing prefix.
  */
 const CACHED_READS = 50;
-/** The maximum number of unrelated requests during those reads. The proxy's session sends one every twenty seconds. */
-const MAX_BACKGROUND_REQUESTS = 2;
+/** Returns the maximum number of unrelated requests since a time. Each of two proxies checks its access at intervals. */
+const maxBackgroundRequests = (sinceMs: number): number =>
+  2 * Math.ceil(1 + (performance.now() - sinceMs) / ACCESS_CHECK_MS);
 
 /** The combinations of member and proxy implementations to test. */
 const COMBINATIONS: readonly Implementations[] = [
@@ -74,6 +76,7 @@ describe.each(COMBINATIONS)(
       await put(fixture.direct, "read", "1");
       await waitUntilOwned(fixture, fixture.first, "read");
       await waitUntilOwned(fixture, fixture.first, "none");
+      const startMs = performance.now();
       const requestsBefore = await countMemberRequests(fixture);
       expect(requestsBefore).toBeGreaterThan(0);
       for (let attempt = 0; attempt < CACHED_READS; attempt++) {
@@ -82,7 +85,7 @@ describe.each(COMBINATIONS)(
           undefined,
         ]);
       }
-      expect((await countMemberRequests(fixture)) - requestsBefore).toBeLessThanOrEqual(MAX_BACKGROUND_REQUESTS);
+      expect((await countMemberRequests(fixture)) - requestsBefore).toBeLessThanOrEqual(maxBackgroundRequests(startMs));
     });
 
     test("a write through one proxy is immediately visible through the other, regardless of which owns the key", async () => {
@@ -129,9 +132,10 @@ describe.each(COMBINATIONS)(
         comparableTxn(await kv.txn(txns[1]!)),
       ];
       const expected = await runTxns(direct);
+      const startMs = performance.now();
       const requestsBefore = await countMemberRequests(fixture);
       for (let attempt = 0; attempt < CACHED_READS; attempt++) expect(await runTxns(first.client)).toEqual(expected);
-      expect((await countMemberRequests(fixture)) - requestsBefore).toBeLessThanOrEqual(MAX_BACKGROUND_REQUESTS);
+      expect((await countMemberRequests(fixture)) - requestsBefore).toBeLessThanOrEqual(maxBackgroundRequests(startMs));
       await put(second.client, "t", "2");
       const { succeeded } = await first.client.kv.txn({ compare: [valueIs("t", "2")], success: reads, failure: reads });
       expect(succeeded).toBe(true);

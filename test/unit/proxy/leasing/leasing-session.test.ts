@@ -3,6 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { LeasingSession } from "../../../../server/proxy/leasing/leasing-session.ts";
 import type { WatchSink } from "../../../../server/proxy/watch/watch-ranges.ts";
+import { Code, RpcError } from "../../../../server/rpc/status.ts";
 import { ManualTiming, settled } from "../../../support/time/manual-timing.ts";
 
 /**
@@ -16,6 +17,7 @@ function setUp() {
     granted: 0n,
     revision: 10n,
     renew: async (): Promise<number> => 60,
+    read: async (): Promise<void> => undefined,
     lateMs: 0,
   };
   const sinks: WatchSink[] = [];
@@ -30,7 +32,7 @@ function setUp() {
       return { close: () => void log.push("watch closed") };
     },
     keys: { key: new Uint8Array(), rangeEnd: new Uint8Array() },
-    checkReadAccess: async () => undefined,
+    checkReadAccess: () => cluster.read(),
     // `lateMs` simulates a process pause, after which timers fire late.
     timing: { nowMs: () => timing.nowMs() + cluster.lateMs, sleep: (ms, signal) => timing.sleep(ms, signal) },
     logger: {
@@ -55,6 +57,17 @@ test("keeps a lease that is renewed, and starts the watch after the revision of 
   expect(session.leaseId).toBe(1n);
   expect(sinks.map(({ nextRevision }) => nextRevision)).toEqual([11n]);
   expect(log).toEqual([]);
+});
+
+test.each([
+  ["ends within half a second if the cluster refuses", Code.INVALID_ARGUMENT, undefined],
+  ["continues if the cluster is unreachable for", Code.UNAVAILABLE, 1n],
+])("a session %s a read without a user", async (_, code, leaseId) => {
+  const { cluster, timing, session } = setUp();
+  await timing.advance(3000);
+  cluster.read = () => Promise.reject(new RpcError(code, "failure"));
+  await timing.advance(500);
+  expect(session.leaseId).toBe(leaseId);
 });
 
 test("reports no lease ID once the lease may have expired, even if no timer has fired", async () => {

@@ -70,7 +70,7 @@ test("does not cache a response if its keys changed while the read was in flight
 });
 
 test("evicts the least recently used response", () => {
-  const cache = new RangeCache(2);
+  const cache = new RangeCache({ maxEntries: 2 });
   for (const key of ["a", "b"]) cache.begin(rangeRequest(key)).store(rangeResponse(1n));
   cache.get(rangeRequest("a"));
   cache.begin(rangeRequest("c")).store(rangeResponse(1n));
@@ -82,7 +82,7 @@ test("never returns a stale response for any sequence of reads and writes", asyn
   const step = fc.record({ write: fc.boolean(), key, end: fc.constantFrom("", "c", "e", "\0") });
   await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
-      const cache = new RangeCache(5);
+      const cache = new RangeCache({ maxEntries: 5 });
       const versions = new Map<string, bigint>();
       let version = 0n;
       for (const { write, key: first, end } of steps) {
