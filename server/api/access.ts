@@ -71,7 +71,16 @@ export class Access {
     return checks ? (checks.caller ??= this.#identify(call)) : this.#identify(call);
   }
 
-  /** Throws unless a long call's user may still read the keys. Fails with `user-empty` or `permission-denied`. */
+  /** Returns the token to pass on to the leader. Call it only after the caller has been identified. */
+  tokenToForward(call: CallContext): string | undefined {
+    const token = this.isEnabled ? tokenOf(call) : undefined;
+    return token === undefined ? undefined : bareToken(token);
+  }
+
+  /**
+   * Throws unless a long call's user may still read the keys. Fails with `user-empty` or `permission-denied`, or with
+   * `invalid-auth-token` after a change of its password.
+   */
   checkStillReadable(call: CallContext, keys: RequestKeyRange): void {
     if (this.isEnabled) this.#options.node.machine.auth.rights.checkRead(this.#currentCaller(call), keys);
   }
@@ -81,11 +90,11 @@ export class Access {
     if (this.isEnabled) this.#options.node.machine.auth.rights.checkAdmin(this.#currentCaller(call));
   }
 
-  /** Records a long call's user, unless the call has one or the credentials are outdated. */
+  /** Records a long call's user, unless the call has one or the credentials predate its password. */
   rememberCaller({ login }: CallContext, { username: name, revision }: Caller): void {
     const { auth } = this.#options.node.machine;
-    const user = login && !login.user && revision >= auth.revision ? auth.findUser(name) : undefined;
-    if (login && user) login.user = { name, passwordHash: user.password };
+    const user = login && !login.user && auth.hasKeptPasswordSince(name, revision) ? auth.findUser(name) : undefined;
+    if (login && user) login.user = { name, passwordHash: user.password, revision };
   }
 
   /** Returns the error for an operation that the call's caller may not perform, or undefined if it may. */
@@ -155,7 +164,7 @@ export class Access {
 
   #identify(call: CallContext): Caller | Promise<Caller> {
     const token = tokenOf(call);
-    if (token !== undefined) return this.#callerByToken(call, firstHeaderValue(token).replace(/^Bearer /, ""));
+    if (token !== undefined) return this.#callerByToken(call, bareToken(token));
     return this.#callerByCertificate(call) ?? ANONYMOUS_CALLER;
   }
 
@@ -164,6 +173,9 @@ export class Access {
     const resolved = await this.#resolveToken(token);
     const caller = this.#isLoginIntact(call) ? this.#currentCaller(call) : resolved;
     if (caller) {
+      // Only the checks of keys compare revisions, so a revoked signed token would otherwise still serve an administrator.
+      if (!this.#options.node.machine.auth.hasKeptPasswordSince(caller.username, caller.revision))
+        throw new DomainError("auth-old-revision");
       this.rememberCaller(call, caller);
       const usage = call.consumer?.memory?.usage;
       if (usage) usage.user = caller.username;
@@ -176,18 +188,25 @@ export class Access {
 
   /**
    * Returns the user with which a long call began, for a check against the current permissions. If auth was disabled at
-   * that time, only a certificate can name the user.
+   * that time, only a certificate can name the user. Fails with `invalid-auth-token` if its token's password has changed.
    */
   #currentCaller(call: CallContext): Caller {
-    const username = call.login?.user?.name ?? (tokenOf(call) === undefined ? this.certificateUser(call) : undefined);
-    return username === undefined ? ANONYMOUS_CALLER : { username, revision: this.#options.node.machine.auth.revision };
+    const { auth } = this.#options.node.machine;
+    const hasToken = tokenOf(call) !== undefined;
+    const username = call.login?.user?.name ?? (hasToken ? undefined : this.certificateUser(call));
+    if (username === undefined) return ANONYMOUS_CALLER;
+    if (hasToken && auth.findUser(username) && !this.#isLoginIntact(call)) throw new DomainError("invalid-auth-token");
+    return { username, revision: auth.revision };
   }
 
   /** Checks whether a long call's user still has the password with which the call began. */
   #isLoginIntact({ login }: CallContext): boolean {
     if (!login?.user) return false;
-    const user = this.#options.node.machine.auth.findUser(login.user.name);
-    return user !== undefined && equalBytes(user.password, login.user.passwordHash);
+    const { name, passwordHash, revision } = login.user;
+    const { auth } = this.#options.node.machine;
+    const user = auth.findUser(name);
+    // A member that lags may have recorded the hash from before a signed token's password.
+    return user !== undefined && (equalBytes(user.password, passwordHash) || auth.hasKeptPasswordSince(name, revision));
   }
 
   async #resolveToken(token: string): Promise<Caller | undefined> {
@@ -213,10 +232,10 @@ export class Access {
 }
 
 /**
- * Returns the first value of a header. A header that was sent twice arrives with its values joined by commas, and a
+ * Returns the token in a header. A header that was sent twice arrives with its values joined by commas, and a
  * token never contains a comma. The Python client etcd3 sends its token twice, and etcd uses the first.
  */
-function firstHeaderValue(values: string): string {
+function bareToken(values: string): string {
   const comma = values.indexOf(",");
-  return comma < 0 ? values : values.slice(0, comma);
+  return (comma < 0 ? values : values.slice(0, comma)).replace(/^Bearer /, "");
 }

@@ -3,7 +3,7 @@ import { WrappedCall } from "./wrapped-call.ts";
 
 /**
  * The context of a call that may outlast its token. The call keeps the user with which it began, so neither an expiry
- * nor a change to another user ends it. That user's current permissions decide whether it continues.
+ * nor a change to another user ends it. That user's current password and permissions decide whether it continues.
  */
 export class LongCall extends WrappedCall {
   readonly #login: CallLogin = { user: undefined };

@@ -4,7 +4,7 @@ import type { Node } from "../node/node.ts";
 import { ROUGHLY, type Timer } from "../ports/clock.ts";
 import type { BoundMethod, CallContext, StreamCall, StreamHandler } from "../rpc/service.ts";
 import { InterruptibleStream } from "./interruptible-stream.ts";
-import { followsRedirects } from "./redirect/follows-redirects.ts";
+import { followsRedirects } from "../rpc/follows-redirects.ts";
 
 /**
  * The number of election timeouts without a leader after which a stream that requires a leader fails (etcd's v3rpc

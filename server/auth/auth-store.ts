@@ -34,6 +34,9 @@ const EMPTY = new Uint8Array();
 export class AuthStore {
   readonly #records: AuthRecords;
   readonly rights: AccessRights;
+  /** The auth revision at which each user got its password, if that was after the load. No row holds it. */
+  readonly #passwordRevisions = new Map<string, number>();
+  #loadedRevision = 0;
 
   constructor(buffer: WriteBuffer) {
     this.#records = new AuthRecords(buffer);
@@ -50,6 +53,7 @@ export class AuthStore {
    */
   finishLoading(): void {
     if (this.#records.revision === 0) this.#records.bumpRevision();
+    this.#loadedRevision = this.revision;
     this.rights.clearCache();
   }
 
@@ -108,6 +112,17 @@ export class AuthStore {
     return user.password;
   }
 
+  /**
+   * Checks whether a user is known to have kept its password since this auth revision. The result depends on when this
+   * member loaded its state, so applying an entry must not use it.
+   */
+  hasKeptPasswordSince(name: string, revision: number): boolean {
+    if (revision >= this.revision) return true;
+    return (
+      this.#records.user(name) !== undefined && revision >= (this.#passwordRevisions.get(name) ?? this.#loadedRevision)
+    );
+  }
+
   /** Returns the user with this name. Fails with `user-not-found`. */
   user(name: string): User {
     const user = this.#records.user(name);
@@ -148,6 +163,7 @@ export class AuthStore {
     if (this.#records.user(name)) throw new DomainError("user-already-exist");
     const password = options.noPassword ? EMPTY : requirePasswordHash(hashedPassword);
     this.#putUser(create(UserSchema, { name: nameBytes(name), password, options }));
+    this.#passwordRevisions.set(name, this.revision);
   }
 
   /** Fails with `invalid-auth-management` or `user-not-found`. */
@@ -155,6 +171,7 @@ export class AuthStore {
     if (this.isEnabled && name === ROOT) throw new DomainError("invalid-auth-management");
     this.user(name);
     this.#records.deleteUser(name);
+    this.#passwordRevisions.delete(name);
     this.#onChanged();
   }
 
@@ -162,6 +179,7 @@ export class AuthStore {
   changePassword({ name, hashedPassword }: AuthUserChangePasswordRequest): void {
     const user = this.user(name);
     this.#putUser({ ...user, password: hasNoPassword(user) ? EMPTY : requirePasswordHash(hashedPassword) });
+    this.#passwordRevisions.set(name, this.revision);
   }
 
   /**

@@ -6,8 +6,14 @@ const PREFIX_LENGTH = 16;
  */
 const MAX_TOKENS = 100_000;
 
-interface Login {
+/** The user of a token, and the hash of the password with which it logged in. */
+export interface TokenOwner {
   readonly username: string;
+  readonly passwordHash: Uint8Array | undefined;
+}
+
+interface Login {
+  readonly owner: TokenOwner;
   readonly expiryMs: number;
 }
 
@@ -29,35 +35,39 @@ export class SimpleTokens {
     return this.#logins.size;
   }
 
-  assign(token: string, username: string, nowMs: number): void {
-    this.#touch(token, username, nowMs);
+  has(token: string): boolean {
+    return this.#logins.has(token);
+  }
+
+  assign(token: string, owner: TokenOwner, nowMs: number): void {
+    this.#touch(token, owner, nowMs);
     this.#dropExpired(nowMs);
   }
 
   /** Returns the token's user and restarts its TTL. Returns undefined if the token is unknown or has expired. */
-  use(token: string, nowMs: number): string | undefined {
+  use(token: string, nowMs: number): TokenOwner | undefined {
     const login = this.#logins.get(token);
     if (!login) return undefined;
     if (login.expiryMs < nowMs) {
       this.#logins.delete(token);
       return undefined;
     }
-    this.#touch(token, login.username, nowMs);
-    return login.username;
+    this.#touch(token, login.owner, nowMs);
+    return login.owner;
   }
 
   /** Invalidates all tokens of a user, who must then log in again. */
   dropUser(username: string): void {
-    for (const [token, login] of this.#logins) if (login.username === username) this.#logins.delete(token);
+    for (const [token, login] of this.#logins) if (login.owner.username === username) this.#logins.delete(token);
   }
 
   clear(): void {
     this.#logins.clear();
   }
 
-  #touch(token: string, username: string, nowMs: number): void {
+  #touch(token: string, owner: TokenOwner, nowMs: number): void {
     this.#logins.delete(token);
-    this.#logins.set(token, { username, expiryMs: nowMs + this.#ttlMs });
+    this.#logins.set(token, { owner, expiryMs: nowMs + this.#ttlMs });
   }
 
   #dropExpired(nowMs: number): void {
@@ -84,6 +94,11 @@ export function tokenPrefix(randomBelow: (bound: number) => number): string {
  */
 export function simpleToken(prefix: string, index: number): string {
   return `${prefix}.${String(index)}`;
+}
+
+/** Returns Kvorum's form of a token that etcd has issued. etcd's ends in the index before its entry. */
+export function fromEtcdToken(token: string, index: number): string {
+  return simpleToken(token.slice(0, token.indexOf(".")), index + 1);
 }
 
 /** Returns the log index in a token, or undefined if the token is malformed. */

@@ -58,6 +58,10 @@ export type Fault =
   | "auth-old-revision"
   /** Auth was enabled under a stream that has no credentials for its keys. */
   | "login-needed"
+  /** The password with which a watch stream began has changed. */
+  | "password-changed"
+  /** A watch has lost its permission, and its client learns that only if it creates the stream's watches again. */
+  | "watch-revoked"
   /** The operator has yet to correct the users of restored data. */
   | "clients-held"
   | "no-leader"

@@ -15,6 +15,7 @@ import {
   type DuplexStream,
   type ResponseStream,
 } from "./calls.ts";
+import { faultStatus } from "../rpc/fault-status.ts";
 import { MAINTENANCE_MARK } from "../rpc/maintenance-mark.ts";
 import { Code, RpcError } from "../rpc/status.ts";
 import type { ClientTls, ClientTlsFiles } from "./client-tls.ts";
@@ -50,7 +51,7 @@ export interface ClientOptions {
   readonly tls?: ClientTls | ClientTlsFiles;
   /** Accepts `http://` endpoints beside `tls`, for a cluster in which only some members have TLS. */
   readonly allowsPlaintext?: boolean;
-  /** The user to authenticate as. The client logs in again whenever the server rejects its token. */
+  /** The user to authenticate as. The client reads it anew and logs in whenever the server rejects its token. */
   readonly user?: UserLogin;
   /** The pings that detect dead connections. Defaults to one ping every 10 seconds, with a timeout of 5 seconds. */
   readonly keepalive?: Keepalive;
@@ -184,14 +185,15 @@ function makeCall({ endpoints, login, metadata }: Connection, method: DescMethod
   }
 }
 
-/** Wraps a stream so that the auth token is discarded if the stream fails with a token rejection. */
+/** Wraps a new stream so that the client logs in again if the stream fails for lack of a valid token. */
 function withTokenInvalidation<S extends ResponseStream<unknown>>(login: Login, stream: S): S {
+  const { metadata } = login;
   const iterate = async function* (): AsyncGenerator<unknown> {
     try {
       yield* stream;
     } catch (error) {
       if (isTokenRejection(error)) login.discardToken();
-      throw error;
+      throw login.isMissing(metadata, error) ? new RpcError(...faultStatus["login-needed"]) : error;
     }
   };
   return { ...stream, [Symbol.asyncIterator]: iterate };

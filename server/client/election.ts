@@ -110,6 +110,8 @@ export async function* observeLeaders(
       lastRevision = leader.revision;
       yield leader;
     }
+    // A server refuses an observation without an error. A read reports the reason, and replaces a rejected token.
+    if (signal?.aborted !== true) await currentLeader(client, name);
   });
 }
 

@@ -67,6 +67,11 @@ export class Login {
     this.#metadata = NO_METADATA;
   }
 
+  /** Checks whether a call failed only because it began before authentication was enabled. */
+  isMissing(metadata: CallMetadata, error: unknown): boolean {
+    return this.#authenticate !== undefined && metadata === NO_METADATA && hasMessage(error, USER_NAME_EMPTY);
+  }
+
   /**
    * Makes a call with the token. A call whose token is rejected has no effect, so it is repeated once with a new token.
    */
@@ -78,7 +83,7 @@ export class Login {
       // Without a user, the server identifies the client by its certificate on each call. The rejected call had no
       // effect, so repeat it.
       if (this.#authenticate === undefined && hasMessage(error, AUTH_REVISION_OLD)) return send(metadata);
-      const isRejected = isTokenRejection(error) || (metadata === NO_METADATA && hasMessage(error, USER_NAME_EMPTY));
+      const isRejected = isTokenRejection(error) || this.isMissing(metadata, error);
       if (this.#authenticate === undefined || !isRejected) throw error;
       // Keep the token if another call has already renewed it.
       if (this.#metadata === metadata || this.#metadata["token"] === metadata["token"]) this.discardToken();

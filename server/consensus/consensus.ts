@@ -213,6 +213,10 @@ export class Consensus implements Log {
     return { isLeaderConfirmed: isLeader ? isConfirmedLeader : !confirmation.isOverdue, members };
   }
 
+  isEtcd(id: NodeId): boolean {
+    return this.#network.isEtcd(id);
+  }
+
   addMember(member: PeerAddress): void {
     this.#members.add(member.id);
     if (member.id !== this.#options.selfId) this.#network.addPeer(member);

@@ -2,7 +2,7 @@ import { IdGenerator } from "../base/id-generator.ts";
 import { LeaderConfirmation } from "../consensus/leader-confirmation.ts";
 import { Leadership } from "../consensus/leadership.ts";
 import { PauseDetector } from "../consensus/pause-detector.ts";
-import { Logins } from "../replica/logins.ts";
+import { Logins, type LoginsOptions } from "../replica/logins.ts";
 import type { Log } from "../ports/log.ts";
 import { requestTimeoutMs, type NodeConfig, type NodeDependencies } from "./node-options.ts";
 import type { Outcome } from "../apply/outcome.ts";
@@ -92,6 +92,16 @@ export function makeRequestComponents(options: RequestComponentsOptions): Reques
       timeoutFault: () => (leadership.leaderlessSinceMs === undefined ? "timeout" : "timeout-leader-fail"),
     }),
     readBarrier,
-    logins: new Logins({ clock, applied, catchUp, ttlMs: config.simpleTokenTtlMs, timeoutMs }),
+    logins: new Logins({ clock, applied, catchUp, ...loginState(options), ttlMs: config.simpleTokenTtlMs, timeoutMs }),
+  };
+}
+
+function loginState({
+  recovered: { replica },
+  log,
+}: RequestComponentsOptions): Pick<LoginsOptions, "passwordHashOf" | "hasEtcdPeer"> {
+  return {
+    passwordHashOf: (username) => replica.machine.auth.findUser(username)?.password,
+    hasEtcdPeer: () => replica.machine.membership.members.some(({ id }) => log().isEtcd(id)),
   };
 }

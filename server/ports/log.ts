@@ -91,6 +91,8 @@ export interface Log {
    */
   withdrawProposals(): void;
   clusterProgress(): Promise<ClusterProgress>;
+  /** Checks whether a peer was an etcd server when it last connected. */
+  isEtcd(id: NodeId): boolean;
   addMember(member: PeerAddress): void;
   updateMember(member: PeerAddress): void;
   removeMember(id: NodeId): void;

@@ -152,7 +152,8 @@ export interface PeerCalls {
     timeoutMs: number,
   ): Promise<readonly BatchedRenewal[]>;
   leaseTimeToLive(peerUrls: readonly string[], id: LeaseId, keys: boolean, timeoutMs: number): Promise<LeaseTimeToLive>;
-  promote(peerUrls: readonly string[], id: NodeId, timeoutMs: number): Promise<readonly RemoteMember[]>;
+  /** An etcd leader checks the caller's permission again, so it needs the caller's token. */
+  promote(peerUrls: readonly string[], id: NodeId, timeoutMs: number, token?: string): Promise<readonly RemoteMember[]>;
   hashKv(peerUrls: readonly string[], revision: Revision, timeoutMs: number): Promise<PeerHashKv>;
   /** Requests a peer's result for an entry that this member failed to apply. */
   entryOutcome(peerUrls: readonly string[], index: Index, timeoutMs: number): Promise<EntryOutcome>;

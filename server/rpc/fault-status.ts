@@ -67,6 +67,11 @@ export const faultStatus = {
   "invalid-auth-management": [Code.INVALID_ARGUMENT, "etcdserver: invalid auth management"],
   "auth-old-revision": [Code.INVALID_ARGUMENT, "etcdserver: revision of auth store is old"],
   "login-needed": [Code.UNAVAILABLE, "kvorum: authentication was enabled, so log in and open the stream again"],
+  "password-changed": [
+    Code.UNAVAILABLE,
+    "kvorum: the user's password has changed, so log in and open the stream again",
+  ],
+  "watch-revoked": [Code.UNAVAILABLE, "kvorum: a watch on this stream has lost its access, so open the stream again"],
   "clients-held": [Code.UNAVAILABLE, "kvorum: the operator is still applying the users to this data, so try again"],
   "no-leader": [Code.UNAVAILABLE, "etcdserver: no leader"],
   impaired: [Code.UNAVAILABLE, "kvorum: this member is impaired, so try another one:"],

@@ -50,9 +50,9 @@ export interface CallContext {
   readonly login?: CallLogin | undefined;
 }
 
-/** The user of a long call, and the hash of its password, from the moment when its credentials were first accepted. */
+/** A long call's user, password hash and auth revision, from the moment when its credentials were first accepted. */
 export interface CallLogin {
-  user: { readonly name: string; readonly passwordHash: Uint8Array } | undefined;
+  user: { readonly name: string; readonly passwordHash: Uint8Array; readonly revision: number } | undefined;
 }
 
 /** A call that responds with any number of messages. */

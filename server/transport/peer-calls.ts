@@ -59,13 +59,16 @@ export function peerCalls({ client, clock, clusterId, tickets }: PeerCallsOption
     downgradeEnabled: (urls, timeoutMs) =>
       send(urls, timeoutMs, { path: "/downgrade/enabled" }, ({ body }) => parseBoolean(decodeUtf8(body))),
     ...leaseCalls(send, clusterHeaders),
-    promote: (urls, id, timeoutMs) =>
-      send(
-        urls,
-        timeoutMs,
-        { method: "POST", path: `/members/promote/${String(id)}`, toFault: promoteFault },
-        ({ body }) => parseMembers(decodeUtf8(body)),
-      ),
+    promote(urls, id, timeoutMs, token) {
+      const headers = token === undefined ? {} : { Authorization: token };
+      const request = {
+        method: "POST",
+        path: `/members/promote/${String(id)}`,
+        headers,
+        toFault: promoteFault,
+      } as const;
+      return send(urls, timeoutMs, request, ({ body }) => parseMembers(decodeUtf8(body)));
+    },
     hashKv(urls, revision, timeoutMs) {
       const headers = { "Content-Type": "application/json", ...clusterHeaders };
       const body = JSON.stringify(revision === 0 ? {} : { revision });

@@ -52,7 +52,7 @@ export function clusterService(node: Node, access: Access): Implementation<typeo
     async memberPromote(request, call) {
       refuseOnLearner(node);
       await access.requireAdmin(call);
-      await node.members.promote(request.ID, call);
+      await node.members.promote(request.ID, call, access.tokenToForward(call));
       // The leader has applied the promotion. Wait until this member has applied it too, so that the response shows it.
       await node.linearizable().catch((error: unknown) => {
         if (!(error instanceof DomainError)) throw error;

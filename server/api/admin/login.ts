@@ -1,5 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { simpleToken } from "../../auth/simple-tokens.ts";
+import { simpleToken, tokenIndex } from "../../auth/simple-tokens.ts";
+import { must } from "../../base/assert.ts";
 import { DomainError } from "../../base/domain-error.ts";
 import type { Node } from "../../node/node.ts";
 import type { PasswordHasher } from "../../ports/password-hasher.ts";
@@ -16,7 +17,8 @@ import { headerOf } from "../header.ts";
 import { writeAs } from "../write.ts";
 
 /**
- * The maximum number of attempts. A login is retried if users or roles changed while the password was being verified.
+ * The maximum number of attempts. A login is retried if users or roles changed while the password was being verified,
+ * or if another entry came between its two.
  */
 const MAX_ATTEMPTS = 10;
 
@@ -45,15 +47,32 @@ export async function login(
     const revision = await verifyPassword(options, name, password, call);
     checkCanIssueTokens(access);
     const prefix = access.tokens.kind === "simple" ? options.newTokenPrefix() : "";
-    // A login needs no credentials, because the client's existing token may have become invalid.
-    const command = { authenticate: { name, simpleToken: prefix } };
-    const response = await writeAs<AuthenticateResponse>(node, undefined, call, command);
-    if (revision !== node.machine.auth.revision) continue;
+    const response = await proposeLogin(node, { name, simpleToken: prefix }, call);
+    if (!response || revision !== node.machine.auth.revision) continue;
     const { tokens } = access;
     if (tokens.kind === "signed") response.token = await tokens.signer.sign({ username: name, revision });
     return response;
   }
   throw new DomainError("auth-old-revision");
+}
+
+/**
+ * Proposes a login, and returns undefined if etcd would not know its token.
+ *
+ * etcd records a simple token under the index before its entry, and waits only for that index when a client presents
+ * it. Beside an etcd, the entry is therefore proposed twice in one batch. Every kind of member then knows the first
+ * entry's token, and an etcd that lags waits for that batch instead of refusing the client.
+ */
+async function proposeLogin(
+  node: Node,
+  authenticate: { readonly name: string; readonly simpleToken: string },
+  call: CallContext,
+): Promise<AuthenticateResponse | undefined> {
+  // A login needs no credentials, because the client's existing token may have become invalid.
+  const propose = () => writeAs<AuthenticateResponse>(node, undefined, call, { authenticate });
+  if (authenticate.simpleToken === "" || !node.logins.hasEtcdPeer) return propose();
+  const [first, second] = await Promise.all([propose(), propose()]);
+  return tokenIndex(second.token) === must(tokenIndex(first.token)) + 1 ? first : undefined;
 }
 
 /** Lets an administrator save the snapshot of a sole voter that has no log. No member can change its users any more. */

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { must } from "../../base/assert.ts";
 import { equalBytes } from "../../base/bytes.ts";
-import { DomainError } from "../../base/domain-error.ts";
+import { DomainError, type Fault } from "../../base/domain-error.ts";
 import { Event_EventType as EventType, type KeyValue } from "../../proto/gen/kv_pb.js";
 import { TxnRequestSchema, type ResponseHeader } from "../../proto/gen/rpc_pb.js";
 import {
@@ -121,23 +121,34 @@ async function resign(
 
 /**
  * Handles the Observe RPC. As in etcd, a stream that cannot continue, because history is compacted or permission is
- * denied, finishes with OK.
+ * denied from the start, finishes with OK. A stream that loses its access fails with the reason.
  */
 async function observe(services: QueueServices, call: StreamCall<LeaderRequest, LeaderResponse>): Promise<void> {
   const longCall = new LongCall(call);
   const watches = new CallWatches(services, longCall);
   for await (const { name } of call.requests) {
+    const context = { call, longCall, watches, hasBegun: false };
     try {
-      for (;;) await observeLeader(services, queuePrefix(name), { call, longCall, watches });
+      for (;;) await observeLeader(services, queuePrefix(name), context);
     } catch (error) {
       if (!call.isCancelled) call.audit?.onWatch(queueRange(queuePrefix(name)), error);
+      if (context.hasBegun && error instanceof DomainError && REVOCATIONS.has(error.fault)) throw error;
       if (error instanceof DomainError || error instanceof RpcError) return;
       throw error;
     }
   }
 }
 
+const REVOCATIONS: ReadonlySet<Fault> = new Set([
+  "permission-denied",
+  "user-empty",
+  "invalid-auth-token",
+  "auth-old-revision",
+]);
+
 interface ObserveContext {
+  /** Whether a read of the election has been permitted. */
+  hasBegun: boolean;
   readonly call: StreamCall<LeaderRequest, LeaderResponse>;
   readonly longCall: LongCall;
   readonly watches: CallWatches;
@@ -147,13 +158,11 @@ interface ObserveContext {
  * Sends the current leader, after waiting for one if necessary. Then sends each value that it proclaims, until its key
  * is deleted.
  */
-async function observeLeader(
-  services: QueueServices,
-  prefix: Uint8Array,
-  { call, longCall, watches }: ObserveContext,
-): Promise<void> {
+async function observeLeader(services: QueueServices, prefix: Uint8Array, context: ObserveContext): Promise<void> {
+  const { call, longCall, watches } = context;
   const { node, kv } = services;
   const { header, kvs } = await kv.range(firstWaiterRequest(prefix), longCall);
+  context.hasBegun = true;
   call.audit?.onWatch(queueRange(prefix));
   const revision = must(header).revision;
   const [currentLeader] = kvs;

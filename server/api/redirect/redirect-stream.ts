@@ -5,7 +5,7 @@ import { pause } from "../../ports/pause.ts";
 import { LINGER_MARK } from "../../rpc/redirect-mark.ts";
 import type { BoundMethod, MovePreparation, StreamCall, StreamHandler } from "../../rpc/service.ts";
 import { InterruptibleStream } from "../interruptible-stream.ts";
-import { followsRedirects } from "./follows-redirects.ts";
+import { followsRedirects } from "../../rpc/follows-redirects.ts";
 import type { Redirector } from "./redirector.ts";
 
 type StreamMethod = Exclude<BoundMethod, { readonly kind: "unary" }>;

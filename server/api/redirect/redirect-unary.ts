@@ -5,7 +5,7 @@ import { pause } from "../../ports/pause.ts";
 import type { BoundMethod, CallContext } from "../../rpc/service.ts";
 import { consistencyLevels, type ConsistencyLevel } from "../consistency-levels.ts";
 import { WrappedCall } from "../wrapped-call.ts";
-import { followsRedirects, isFromGoClient } from "./follows-redirects.ts";
+import { followsRedirects, isFromGoClient } from "../../rpc/follows-redirects.ts";
 import type { Redirector } from "./redirector.ts";
 
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;

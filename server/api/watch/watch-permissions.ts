@@ -20,7 +20,7 @@ const CODE_NAMES = {
 
 /**
  * Checks the permissions of one stream's watchers. A new watcher needs valid credentials. It then lasts for as long as
- * their user may read its keys.
+ * their user keeps its password and may read its keys.
  */
 export class WatchPermissions {
   readonly #node: Node;
@@ -51,8 +51,8 @@ export class WatchPermissions {
   }
 
   /**
-   * Returns the error that ends an existing watcher, or undefined if it may continue. The fault `login-needed` ends the
-   * whole stream, because only a new stream can carry a token.
+   * Returns the error that ends an existing watcher, or undefined if it may continue. Any fault but
+   * `permission-denied` ends the whole stream, because only a new stream can carry a new token.
    */
   findRevocation(keys: RequestKeyRange): DomainError | undefined {
     try {
@@ -60,6 +60,7 @@ export class WatchPermissions {
       return undefined;
     } catch (error) {
       if (!(error instanceof DomainError)) throw error;
+      if (error.fault === "invalid-auth-token") return new DomainError("password-changed");
       return this.#longCall.login.user ? error : new DomainError("login-needed");
     }
   }

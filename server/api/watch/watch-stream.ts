@@ -1,4 +1,5 @@
 import type { CallAccount } from "../../memory/call-account.ts";
+import { DomainError } from "../../base/domain-error.ts";
 import { IdMap } from "../../base/id-map.ts";
 import { keyUnits, RESPONSE_UNITS } from "../../base/pace.ts";
 import type { Node } from "../../node/node.ts";
@@ -11,8 +12,8 @@ import {
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
 import { faultStatus } from "../../rpc/fault-status.ts";
+import { followsRedirects, isFromGoClient } from "../../rpc/follows-redirects.ts";
 import type { StreamCall } from "../../rpc/service.ts";
-import { followsRedirects } from "../redirect/follows-redirects.ts";
 import { keepPlaces } from "./keep-places.ts";
 import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";
@@ -64,6 +65,7 @@ export class WatchStream {
     onUnreadable: (watcher) => this.#onUnreadable(watcher.queueState),
   };
   #isClosed = false;
+  #isEnding = false;
   #isNotifyingProgress = false;
   #isCheckingPermissions = false;
   #nextId = 0n;
@@ -177,7 +179,7 @@ export class WatchStream {
     // While a large revision is being delivered, no watcher counts as synced. Checking any one watcher detects that
     // case.
     const [firstWatcher] = this.#watchers.values();
-    if (!firstWatcher?.handle?.isSynced) return;
+    if (!firstWatcher?.handle?.isSynced || this.#isEnding) return;
     for (const watcher of this.#unsynced) {
       if (!watcher.handle?.isSynced) return;
       this.#unsynced.delete(watcher);
@@ -241,13 +243,13 @@ export class WatchStream {
     watcher.onCompacted(this.#node.machine.mvcc.compactRevision);
   }
 
-  /** Ends a watcher and tells its client why. Returns false if it has already ended. */
-  #endWatcher(queueState: WatcherQueueState, cancelReason: string): boolean {
+  /** Ends a watcher, and tells its client the reason if there is one. Returns false if it has already ended. */
+  #endWatcher(queueState: WatcherQueueState, cancelReason?: string): boolean {
     const watcher = this.#watchers.get(queueState.id);
     if (watcher?.queueState !== queueState) return false;
     watcher.handle?.remove();
     this.#unregister(watcher);
-    this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason });
+    if (cancelReason !== undefined) this.#queue.push({ watchId: queueState.id, canceled: true, cancelReason });
     return true;
   }
 
@@ -257,15 +259,31 @@ export class WatchStream {
     if (queueState.permittedAt === revision) return true;
     const revocation = this.#permissions.findRevocation(queueState.keys);
     if (!revocation) queueState.permittedAt = revision;
-    else if (revocation.fault === "login-needed" || this.#isOnlyWatcher(queueState)) {
-      // etcd's Go client reports a stream's status, but drops the reason for which a watcher is canceled.
+    else if (revocation.fault !== "permission-denied") this.#endForResume(queueState, revocation);
+    // etcd's Go client reports a stream's status or a refused creation, but drops the reason for a cancellation.
+    else if (this.#isOnlyWatcher(queueState)) {
       this.#settleClosed(revocation);
       this.close();
-    } else {
+    } else if (isFromGoClient(this.#call)) this.#endForResume(queueState, new DomainError("watch-revoked"));
+    else {
       this.#queue.dropEvents(queueState);
       this.#endWatcher(queueState, watchRefusalReason(revocation));
     }
     return !revocation;
+  }
+
+  /**
+   * Withholds a watcher's events, and ends the stream once its idle watchers have a revision to resume from. The client
+   * then logs in and creates each watcher again.
+   */
+  #endForResume(queueState: WatcherQueueState, error: DomainError): void {
+    if (queueState.queuedEvents > 0) {
+      this.#queue.dropEvents(queueState);
+      this.#endWatcher(queueState);
+    }
+    if (this.#isEnding) return;
+    this.#isEnding = true;
+    this.#prepareMove("stop", () => !this.#isClosed).then(() => this.#settleClosed(error), this.#settleClosed);
   }
 
   #isOnlyWatcher(queueState: WatcherQueueState): boolean {

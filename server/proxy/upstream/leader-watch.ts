@@ -1,6 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import { DomainError } from "../../base/domain-error.ts";
+import { messageOf } from "../../base/message-of.ts";
 import { Watch, WatchRequestSchema } from "../../proto/gen/rpc_pb.js";
+import { faultStatus } from "../../rpc/fault-status.ts";
 import { pause } from "../../timers/pause.ts";
 import { after } from "../../timers/after.ts";
 import { originWith, type Origin, type Upstream } from "./upstream.ts";
@@ -56,28 +58,31 @@ export class LeaderWatch {
   async #watch(): Promise<void> {
     this.#isWatching = true;
     for (;;) {
-      try {
-        await this.#watchOnce();
-      } catch {
-        // Any failure of a stream that requires a leader is treated as the loss of the leader.
-      }
-      this.#onLeaderLost();
+      if (!(await this.#watchOnce())) this.#onLeaderLost();
       await pause(RETRY_PAUSE_MS, { keepsAlive: false });
     }
   }
 
-  async #watchOnce(): Promise<void> {
+  /**
+   * Returns true if a stream that has worked ends for another reason than the loss of the leader, such as the enabling
+   * of authentication. The next stream then decides.
+   */
+  async #watchOnce(): Promise<boolean> {
     const stream = this.#upstream.duplex(Watch.method.watch, originWith({ hasleader: "true" }));
     const value = { key: LOST_LEADER_KEY, startRevision: UNREACHABLE_REVISION };
     stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value } }));
+    let hasResponded = false;
     const timer = after(FIRST_RESPONSE_TIMEOUT_MS, () => {
-      if (this.#hasLeader !== true) this.#onLeaderLost();
+      if (!hasResponded) this.#onLeaderLost();
     });
     try {
       for await (const { created, canceled } of stream) {
         // Even a watch that is denied proves that the member has a leader.
-        if (created || canceled) this.#hasLeader = true;
+        if (created || canceled) hasResponded = this.#hasLeader = true;
       }
+      return false;
+    } catch (error) {
+      return hasResponded && messageOf(error) !== faultStatus["no-leader"][1];
     } finally {
       timer.cancel();
     }

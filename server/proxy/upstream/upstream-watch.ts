@@ -1,11 +1,17 @@
 import { create } from "@bufbuild/protobuf";
 import { messageOf } from "../../base/message-of.ts";
-import { Watch, WatchRequestSchema, WatchResponseSchema, type WatchResponse } from "../../proto/gen/rpc_pb.js";
+import {
+  Watch,
+  WatchRequestSchema,
+  WatchResponseSchema,
+  type WatchRequest,
+  type WatchResponse,
+} from "../../proto/gen/rpc_pb.js";
 import { faultStatus } from "../../rpc/fault-status.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import { pause } from "../../timers/pause.ts";
 import type { KeyInterval, KeyNamespace } from "../keys/key-namespace.ts";
-import { originWith, type Origin, type Upstream } from "./upstream.ts";
+import { originWith, type Origin, type Upstream, type UpstreamStream } from "./upstream.ts";
 import type { WatchSource } from "../watch/watch-broadcast.ts";
 import type { OpenWatch, WatchSink } from "../watch/watch-ranges.ts";
 
@@ -43,7 +49,7 @@ class UpstreamWatch implements WatchSource {
   #isCreated = false;
   /** How often a member with damaged data has canceled the watch since its last event. */
   #damagedMembers = 0;
-  #cancel: () => void = () => undefined;
+  #stream: UpstreamStream<WatchRequest, WatchResponse> | undefined;
 
   constructor(upstream: Upstream, namespace: KeyNamespace | undefined, origin: Origin, sink: WatchSink) {
     this.#upstream = upstream;
@@ -54,7 +60,11 @@ class UpstreamWatch implements WatchSource {
 
   close(): void {
     this.#isClosed = true;
-    this.#cancel();
+    this.#stream?.cancel();
+  }
+
+  requestProgress(): void {
+    this.#stream?.send(create(WatchRequestSchema, { requestUnion: { case: "progressRequest", value: {} } }));
   }
 
   async run(keys: KeyInterval): Promise<void> {
@@ -70,6 +80,7 @@ class UpstreamWatch implements WatchSource {
           return;
         }
       }
+      this.#stream = undefined;
       await pause(RESUME_PAUSE_MS);
     }
   }
@@ -78,9 +89,7 @@ class UpstreamWatch implements WatchSource {
   async #watchOnce({ key, rangeEnd }: KeyInterval): Promise<void> {
     if (this.#isClosed) return;
     const stream = this.#upstream.duplex(Watch.method.watch, this.#origin);
-    this.#cancel = () => {
-      stream.cancel();
-    };
+    this.#stream = stream;
     const startRevision = this.#sink.nextRevision;
     const createRequest = { key, rangeEnd, startRevision, progressNotify: true, prevKv: true };
     stream.send(create(WatchRequestSchema, { requestUnion: { case: "createRequest", value: createRequest } }));
@@ -103,7 +112,9 @@ class UpstreamWatch implements WatchSource {
 
   #fail(error: unknown): void {
     const cancelReason = messageOf(error);
-    this.#sink.deliver(create(WatchResponseSchema, { created: !this.#isCreated, canceled: true, cancelReason }));
+    // A revocation has the form of a refused creation, because the member would refuse a new watch too.
+    const created = !this.#isCreated || (error instanceof RpcError && error.code === Code.PERMISSION_DENIED);
+    this.#sink.deliver(create(WatchResponseSchema, { created, canceled: true, cancelReason }));
   }
 }
 

@@ -6,6 +6,8 @@ import type { WatchReceiver } from "./watch-receiver.ts";
 export interface WatchSource {
   /** Closes the upstream watch. No more responses are delivered. */
   close(): void;
+  /** Asks the member for a progress notification. It sends none for a watch that is behind. */
+  requestProgress(): void;
 }
 
 /** One upstream watch and the watchers that share it. Its current revision determines which watchers may join. */
@@ -69,6 +71,10 @@ export class WatchBroadcast {
     for (const receiver of other.receivers) this.receivers.add(receiver);
     other.receivers.clear();
     return true;
+  }
+
+  requestProgress(): void {
+    this.#source.requestProgress();
   }
 
   close(): void {

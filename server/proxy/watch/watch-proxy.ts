@@ -9,12 +9,15 @@ import {
   type WatchResponse,
 } from "../../proto/gen/rpc_pb.js";
 import type { Logger } from "../../ports/logger.ts";
+import { followsRedirects } from "../../rpc/follows-redirects.ts";
 import type { Implementation, StreamCall } from "../../rpc/service.ts";
 import { Code, RpcError } from "../../rpc/status.ts";
 import { tokenOf } from "../../rpc/token-of.ts";
 import { byteString } from "../../base/byte-string.ts";
+import { DomainError } from "../../base/domain-error.ts";
 import { Fifo } from "../../base/fifo.ts";
 import { IdMap } from "../../base/id-map.ts";
+import { pause } from "../../timers/pause.ts";
 import { isOpenEnded } from "../keys/key-namespace.ts";
 import type { LeaderWatch } from "../upstream/leader-watch.ts";
 import { originWith } from "../upstream/upstream.ts";
@@ -32,6 +35,8 @@ const MAX_QUEUED_RESPONSES = 8192;
  * message counts toward the limit.
  */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
+/** How long a stream that must be opened again waits for the progress of its watchers. */
+const PROGRESS_TIMEOUT_MS = 1000;
 /** The watch ID in responses that belong to no watcher. */
 const NO_WATCH_ID = -1n;
 
@@ -78,6 +83,8 @@ class ProxyWatchStream {
    */
   readonly #countedBuffers = new WeakSet<ArrayBufferLike>();
   #isSending = false;
+  #sending: Promise<void> | undefined;
+  #isEnding = false;
   #isClosed = false;
   #nextId = 0n;
 
@@ -138,11 +145,33 @@ class ProxyWatchStream {
       noDelete: request.filters.includes(FilterType.NODELETE),
     };
     const receiver = new WatchReceiver(options, (notification) => {
+      if (notification.isRevoked && followsRedirects(this.#call)) {
+        if (!this.#isEnding) this.#endForResume(receiver).catch(this.#endResolvers.reject);
+        return;
+      }
       if (notification.canceled) this.#receivers.delete(id);
       this.#push(id, notification);
     });
     this.#receivers.set(id, receiver);
     this.#dependencies.ranges.add(request, receiver, tokenOf(this.#call));
+  }
+
+  /**
+   * Ends the stream, so that its client logs in and creates each watcher again. etcd's Go client reports a refused
+   * creation, but drops the reason for a cancellation. Each watcher first gets a recent revision to resume from.
+   */
+  async #endForResume(revoked: WatchReceiver): Promise<void> {
+    this.#isEnding = true;
+    const others = [...this.#receivers.values()].filter((receiver) => receiver !== revoked);
+    const progress = Promise.all(others.map((receiver) => receiver.nextProgress()));
+    for (const receiver of others) this.#dependencies.ranges.requestProgress(receiver);
+    await Promise.race([progress, pause(PROGRESS_TIMEOUT_MS)]);
+    for (const receiver of this.#receivers.values()) {
+      this.#dependencies.ranges.remove(receiver);
+      receiver.notifyPosition();
+    }
+    await this.#sending;
+    throw new DomainError("watch-revoked");
   }
 
   #cancel(id: bigint): void {
@@ -197,7 +226,7 @@ class ProxyWatchStream {
       compactRevision = 0n,
       cancelReason = "",
       events = [],
-    }: Partial<WatchNotification>,
+    }: WatchNotification,
   ): void {
     if (this.#isClosed) return;
     const response: WatchResponse = {
@@ -224,7 +253,7 @@ class ProxyWatchStream {
       );
       return;
     }
-    if (!this.#isSending) void this.#send().catch((error: unknown) => this.#endResolvers.reject(error));
+    if (!this.#isSending) this.#sending = this.#send().catch((error: unknown) => this.#endResolvers.reject(error));
   }
 
   #countNewBytes({ events }: WatchResponse): number {

@@ -88,6 +88,10 @@ export class WatchRanges {
     if (subscription.broadcast.receivers.size === 0) this.#closeBroadcast(subscription.range, subscription.broadcast);
   }
 
+  requestProgress(receiver: WatchReceiver): void {
+    this.#subscriptions.get(receiver)?.broadcast.requestProgress();
+  }
+
   #deliver(range: string, broadcast: WatchBroadcast, response: WatchResponse): void {
     this.#coalescedEventCount += Math.max(0, broadcast.receivers.size - 1);
     if (response.canceled) return this.#cancel(range, broadcast, response);

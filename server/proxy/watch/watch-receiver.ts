@@ -14,10 +14,12 @@ export interface WatchReceiverOptions {
 }
 
 /** A response for one watcher. Its stream adds the watch ID. */
-export type WatchNotification = Pick<
-  WatchResponse,
-  "header" | "created" | "canceled" | "compactRevision" | "cancelReason" | "events"
->;
+export type WatchNotification = Partial<
+  Pick<WatchResponse, "header" | "created" | "canceled" | "compactRevision" | "cancelReason" | "events">
+> & {
+  /** Whether the cluster has canceled a running watcher that it would not create again with the same token. */
+  readonly isRevoked?: boolean;
+};
 
 /**
  * One watcher of a client. It filters shared responses down to the events that it has not seen and that match its
@@ -29,6 +31,7 @@ export class WatchReceiver {
   #nextRevision: bigint;
   #lastHeader: ResponseHeader | undefined;
   #isCreated = false;
+  #onProgress: (() => void) | undefined;
 
   constructor(options: WatchReceiverOptions, notify: (notification: WatchNotification) => void) {
     this.#options = options;
@@ -49,6 +52,19 @@ export class WatchReceiver {
     return this.#lastHeader;
   }
 
+  /** Resolves at the next progress notification or cancellation. */
+  nextProgress(): Promise<void> {
+    return new Promise((resolve) => (this.#onProgress = resolve));
+  }
+
+  /** Sends a progress notification, even if the watcher has not asked for any. */
+  notifyPosition(): void {
+    if (!this.#lastHeader) return;
+    // A spread would copy the encoding that the codec keeps on the header.
+    const { $typeName, clusterId, memberId, raftTerm } = this.#lastHeader;
+    this.#notify({ header: { $typeName, clusterId, memberId, raftTerm, revision: this.#nextRevision - 1n } });
+  }
+
   receive(response: WatchResponse): void {
     // Ignore a second "created" response, which arrives if the watcher has moved to a new upstream watch.
     if (response.created && !response.canceled && this.#isCreated) return;
@@ -57,6 +73,7 @@ export class WatchReceiver {
     this.#isCreated ||= created;
     const newEvents = response.events.filter(({ kv }) => (kv?.modRevision ?? 0n) >= this.#nextRevision);
     this.#nextRevision = nextRevisionAfter(response, this.#nextRevision);
+    if (response.events.length === 0) this.#onProgress?.();
     if (isProgressNotification(response) && !this.#options.progressNotify) return;
     const events = newEvents
       .filter((event) => this.#passesFilters(event))
@@ -64,7 +81,8 @@ export class WatchReceiver {
     if (response.events.length > 0 && events.length === 0 && !response.created && !response.canceled) return;
     this.#lastHeader = response.header;
     const { header, canceled, compactRevision, cancelReason } = response;
-    this.#notify({ header, created, canceled, compactRevision, cancelReason, events });
+    const isRevoked = canceled && response.created && !created;
+    this.#notify({ header, created, canceled, compactRevision, cancelReason, events, isRevoked });
   }
 
   #passesFilters({ type }: Event): boolean {

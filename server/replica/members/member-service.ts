@@ -57,8 +57,8 @@ export class MemberService {
     return this.#options.changes.update(id, peerUrls, context);
   }
 
-  /** Promotes a learner to a voter. Works on any member, because a follower forwards the request to the leader. */
-  async promote(id: NodeId, context: RequestContext): Promise<void> {
+  /** Promotes a learner to a voter. Works on any member, because a follower forwards it with the caller's token. */
+  async promote(id: NodeId, context: RequestContext, token?: string): Promise<void> {
     const { leadership, replica, calls, clock, requestTimeoutMs } = this.#options;
     if (replica.machine.membership.isStandby(id))
       throw standbyRefusal("only a switchover promotes a member of the standby");
@@ -71,7 +71,7 @@ export class MemberService {
       if (timeoutMs <= 0) throw new DomainError("timeout");
       if (leader) {
         try {
-          await calls.promote(leader.peerUrls, id, timeoutMs);
+          await calls.promote(leader.peerUrls, id, timeoutMs, token);
           return;
         } catch (error) {
           // A rejection by the leader is final. A failure to reach the leader is retried.

@@ -1,116 +1,24 @@
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { describe, expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../server/client/client.ts";
+import { describe, expect, test } from "vitest";
+import type { Client } from "../../../server/client/client.ts";
+import { KeptLease } from "../../../server/client/kept-lease.ts";
 import { watchChanges } from "../../../server/client/watch-changes.ts";
 import { Permission_Type as PermissionType } from "../../../server/proto/gen/auth_pb.js";
-import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
 import { startProxy } from "../../conformance/proxy/running-proxy.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { createCluster } from "../../support/members/start-members.ts";
+import {
+  collect,
+  connect,
+  DENIED,
+  post,
+  startMember,
+  startWaitingCalls,
+  text,
+  under,
+  watch,
+  type Member,
+} from "./access-fixture.ts";
 
-const DENIED = "etcdserver: permission denied";
 const CANCELED: unknown = expect.stringMatching(`^canceled: .*${DENIED}$`);
-const under = (name: string) => ({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`) });
-const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
-
-function connect(endpoint: string, name?: string): Client {
-  const client = new Client({ endpoints: [endpoint], ...(name && { user: { name, password: "secret" } }) });
-  onTestFinished(() => client.close());
-  return client;
-}
-
-/** Starts a member with signed tokens. Alice and Bob each have a role of their name, for `a/` and `b/`. */
-async function startMember({ tokenTtl = "5m", isEnabled = true } = {}) {
-  const cluster = await createCluster({ binary: serverBinary("source-3.7"), size: 1 });
-  const [member, keyFile] = [cluster.member(0), join(cluster.folder, "token.key")];
-  writeFileSync(keyFile, "a key for the test's tokens, of 32 bytes or more");
-  member.start("--bcrypt-cost=4", `--auth-token=jwt,sign-method=HS256,priv-key=${keyFile},ttl=${tokenTtl}`);
-  await member.ready();
-  const root = connect(member.clientUrl, "root");
-  for (const name of ["root", "alice", "bob"]) {
-    await root.auth.userAdd({ name, password: "secret" });
-    await root.auth.roleAdd({ name });
-    await root.auth.userGrantRole({ user: name, role: name });
-    for (const prefix of ["a", "b"])
-      await root.auth.roleGrantPermission({ name, perm: { permType: PermissionType.READWRITE, ...under(prefix) } });
-  }
-  if (isEnabled) await root.auth.authEnable({});
-  /** Returns the options of calls that keep one token, so that no second login hides a failure. */
-  const logIn = async (name: string) => ({
-    metadata: { token: (await root.auth.authenticate({ name, password: "secret" })).token },
-  });
-  const put = (key: string, value: string) => root.kv.put({ key: bytes(key), value: bytes(value) });
-  return { url: member.clientUrl, root, client: connect(member.clientUrl), logIn, put };
-}
-
-type Member = Awaited<ReturnType<typeof startMember>>;
-type Login = Awaited<ReturnType<Member["logIn"]>>;
-
-/** Collects a stream's messages in the background, followed by "ended" or its error. */
-function collect<T>(stream: AsyncIterable<T>, describeMessage: (message: T) => readonly string[]): string[] {
-  const seen: string[] = [];
-  const read = async (): Promise<void> => {
-    for await (const message of stream) seen.push(...describeMessage(message));
-  };
-  read().then(
-    () => seen.push("ended"),
-    (error: Error) => seen.push(error.message),
-  );
-  return seen;
-}
-
-function describeWatch({ created, canceled, cancelReason, events }: WatchResponse): readonly string[] {
-  const values = events.map(({ kv }) => text(kv?.value));
-  return [...(created ? ["created"] : []), ...(canceled ? [`canceled: ${cancelReason}`] : []), ...values];
-}
-
-/** Watches each prefix on one stream. The result leaves out the first responses, which confirm the watches. */
-async function watch(client: Client, login: Login | undefined, ...prefixes: string[]): Promise<string[]> {
-  const stream = client.watch.watch(login);
-  const seen = collect(stream, describeWatch);
-  for (const prefix of prefixes) await stream.send({ requestUnion: { case: "createRequest", value: under(prefix) } });
-  await expect.poll(() => seen).toEqual(prefixes.map(() => "created"));
-  seen.length = 0;
-  return seen;
-}
-
-const outcomeOf = (call: Promise<unknown>): Promise<string> =>
-  call.then(
-    () => "acquired",
-    (error: Error) => error.message,
-  );
-
-/** Makes root hold the lock and lead the election. Then starts all of Alice's calls that wait. */
-async function startWaitingCalls({ root, put }: Member, client: Client, alice: Login) {
-  const [{ ID: rootLease }, { ID: lease }] = [
-    await root.lease.leaseGrant({ TTL: 600n }),
-    await root.lease.leaseGrant({ TTL: 600n }),
-  ];
-  const [lockName, name] = [bytes("a/lock"), bytes("a/election")];
-  await root.lock.lock({ name: lockName, lease: rootLease });
-  const { leader } = await root.election.campaign({ name, lease: rootLease, value: bytes("first") });
-  const options = { ...alice, timeoutMs: 20_000 };
-  const waiters = [
-    outcomeOf(client.lock.lock({ name: lockName, lease }, options)),
-    outcomeOf(client.election.campaign({ name, lease, value: bytes("alice") }, options)),
-  ];
-  const observed = collect(client.election.observe({ name }, alice), ({ kv }) => [text(kv?.value)]);
-  await expect.poll(async () => (await root.lease.leaseTimeToLive({ ID: lease, keys: true })).keys).toHaveLength(2);
-  await expect.poll(() => observed).toEqual(["first"]);
-  const keepAlive = client.lease.leaseKeepAlive(alice);
-  const renewals = collect(keepAlive, ({ TTL }) => [String(TTL)]);
-  await keepAlive.send({ ID: lease });
-  await expect.poll(() => renewals).toEqual(["600"]);
-  const watched = await watch(client, alice, "b");
-  const proceed = async (): Promise<void> => {
-    await keepAlive.send({ ID: lease });
-    await put("b/key", "later");
-    await root.election.proclaim({ leader, value: bytes("second") });
-  };
-  return { waiters, observed, renewals, watched, proceed, release: () => root.lease.leaseRevoke({ ID: rootLease }) };
-}
 
 test.each<[string, (root: Client) => Promise<unknown>]>([
   ["its user is deleted", (root) => root.auth.userDelete({ name: "alice" })],
@@ -158,7 +66,7 @@ describe.each(["a member", "the gRPC proxy"])("through %s", (route) => {
     await expect
       .poll(() => calls)
       .toMatchObject({
-        observed: ["first", "ended"],
+        observed: ["first", DENIED],
         renewals: ["600", DENIED],
         watched: [expect.stringContaining(DENIED)],
       });
@@ -196,21 +104,6 @@ describe.each(["a member", "the gRPC proxy"])("through %s", (route) => {
   });
 });
 
-test("a new password ends the renewals of a stream that has the old token", async () => {
-  const member = await startMember();
-  const calls = await startWaitingCalls(member, member.client, await member.logIn("alice"));
-  await member.root.auth.userChangePassword({ name: "alice", password: "new" });
-  await calls.proceed();
-  await expect.poll(() => calls.renewals).toEqual(["600", "etcdserver: revision of auth store is old"]);
-});
-
-const post = (url: string, path: string, { metadata }: Login, request: object): Promise<Response> =>
-  fetch(`${url}/v3/${path}`, {
-    method: "POST",
-    headers: { authorization: metadata.token },
-    body: JSON.stringify(request),
-  });
-
 describe("through the JSON gateway", () => {
   test("the watch of a deleted user ends", async () => {
     const { url, root, logIn, put } = await startMember();
@@ -242,7 +135,7 @@ describe("through the JSON gateway", () => {
     await expect.poll(() => observed.join("")).toContain(btoa("first"));
     await root.auth.userDelete({ name: deleted });
     await root.election.proclaim({ leader, value: bytes("second") });
-    await expect.poll(() => observed.join("")).toContain(isEnded ? "ended" : btoa("second"));
+    await expect.poll(() => observed.join("")).toContain(isEnded ? DENIED : btoa("second"));
     expect(observed.join("").includes(btoa("second"))).toBe(!isEnded);
     if (!isEnded) await root.lease.leaseRevoke({ ID: 1n });
     for (const waiter of waiters) expect(await waiter).toContain(isEnded ? DENIED : '"key":');
@@ -291,4 +184,54 @@ test.each([
   for (const role of ["root", name]) await root.auth.userRevokeRole({ name, role });
   const outcomes = readers.map((reader) => collect({ [Symbol.asyncIterator]: () => reader }, () => []));
   await expect.poll(() => outcomes).toEqual([[outcome], [outcome]]);
+});
+
+test("when authentication is enabled, a client that can log in keeps its lease", async () => {
+  const { url, root } = await startMember({ isEnabled: false });
+  const lease = await KeptLease.grant(connect(url, "alice"), { ttlSeconds: 6 });
+  const renewals = async (): Promise<number> =>
+    Number(/^etcd_debugging_lease_renewed_total (\d+)/m.exec(await (await fetch(`${url}/metrics`)).text())?.[1]);
+  await expect.poll(renewals).toBeGreaterThan(0);
+  await root.auth.authEnable({});
+  const before = await renewals();
+  await expect.poll(async () => lease.lost.reason ?? (await renewals()) > before + 1).toBe(true);
+  lease.stop();
+});
+
+describe("the gRPC proxy's caches", () => {
+  const request = { key: bytes("a/key"), serializable: true };
+  const read = (client: Client): Promise<string> =>
+    client.kv.range(request).then(
+      ({ kvs }) => text(kvs[0]?.value),
+      (error: Error) => error.message,
+    );
+
+  test("a cached read follows a write that bypasses the proxy, and ends when authentication is enabled", async () => {
+    const { url, root, put } = await startMember({ isEnabled: false });
+    const { client } = await startProxy("kvorum", "grpc-proxy", [url]);
+    await put("a/key", "old");
+    expect(await read(client)).toBe("old");
+    await put("a/key", "new");
+    await expect.poll(() => read(client)).toBe("new");
+    await root.auth.authEnable({});
+    await expect.poll(() => read(client)).toBe("etcdserver: user name is empty");
+  });
+
+  test("an outdated token cannot renew a lease on the stream that it opened earlier", async () => {
+    const member = await startMember();
+    const { client } = await startProxy("kvorum", "grpc-proxy", [member.url]);
+    const alice = await member.logIn("alice");
+    const { ID } = await member.root.lease.leaseGrant({ TTL: 600n });
+    await member.root.kv.put({ key: bytes("a/key"), lease: ID });
+    const renew = async (metadata: Record<string, string>): Promise<string[]> => {
+      const stream = client.lease.leaseKeepAlive({ metadata });
+      await stream.send({ ID });
+      return collect(stream, ({ TTL }) => [String(TTL)]);
+    };
+    const open = [await renew(alice.metadata), await renew({ authorization: alice.metadata.token })];
+    await expect.poll(() => open).toEqual([["600"], ["600"]]);
+    await member.root.auth.userDelete({ name: "bob" });
+    const late = await renew(alice.metadata);
+    await expect.poll(() => late).toEqual(["etcdserver: revision of auth store is old"]);
+  });
 });

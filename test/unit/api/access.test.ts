@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { Access, type TokenScheme } from "../../../server/api/access.ts";
 import { login } from "../../../server/api/admin/login.ts";
+import { LongCall } from "../../../server/api/long-call.ts";
 import { WatchPermissions } from "../../../server/api/watch/watch-permissions.ts";
 import { ANONYMOUS_CALLER, type Caller } from "../../../server/auth/caller.ts";
 import { AppliedIndex } from "../../../server/replica/applied-index.ts";
@@ -8,7 +9,7 @@ import { Logins } from "../../../server/replica/logins.ts";
 import type { Node } from "../../../server/node/node.ts";
 import type { Command } from "../../../server/replica/command.ts";
 import type { TokenClaims } from "../../../server/ports/token-signer.ts";
-import { WatchCreateRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { AuthUserChangePasswordRequestSchema, WatchCreateRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
 import { create } from "@bufbuild/protobuf";
 import type { CallContext } from "../../../server/rpc/service.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
@@ -19,15 +20,19 @@ let member: TestMachine;
 let node: Node;
 let logins: Logins;
 let proposed: Command[];
+let hasEtcdPeer: boolean;
 
 /** Enables auth, with a user alice who may read `a`. */
 beforeEach(() => {
   member = new TestMachine();
   proposed = [];
+  hasEtcdPeer = false;
   logins = new Logins({
     clock: new ManualClock(),
     applied: new AppliedIndex(100),
     catchUp: () => new Promise(() => undefined),
+    passwordHashOf: (name) => member.machine.auth.findUser(name)?.password,
+    hasEtcdPeer: () => hasEtcdPeer,
     ttlMs: 300_000,
     timeoutMs: 7000,
   });
@@ -140,8 +145,8 @@ describe("the caller", () => {
   });
 
   test("the caller is identified by a signed token, at the auth revision in its claims", async () => {
-    const access = accessWith(signer({ username: "alice", revision: 3 }));
-    expect(await access.caller(callWith({ token: "signed" }))).toEqual({ username: "alice", revision: 3 });
+    const access = accessWith(signer({ username: "alice", revision: 4 }));
+    expect(await access.caller(callWith({ token: "signed" }))).toEqual({ username: "alice", revision: 4 });
     await expect(access.caller(callWith({ token: "abc.1" }))).rejects.toMatchObject({ fault: "invalid-auth-token" });
   });
 
@@ -222,6 +227,31 @@ describe("authorization", () => {
   });
 });
 
+const changePassword = (name: string) =>
+  member.machine.auth.changePassword(create(AuthUserChangePasswordRequestSchema, { name, hashedPassword: "bmV3" }));
+
+describe("a long call", () => {
+  const keys = { key: bytes("a"), rangeEnd: bytes("") };
+
+  test("a member that lags does not end a call for the password change that preceded its signed token", async () => {
+    const access = accessWith(signer({ username: "alice", revision: member.machine.auth.revision + 1 }));
+    const call = new LongCall(callWith({ token: "signed" }));
+    await access.caller(call);
+    changePassword("alice");
+    member.machine.auth.addRole("new");
+    access.checkStillReadable(call, keys);
+    changePassword("alice");
+    expect(() => access.checkStillReadable(call, keys)).toThrow("invalid-auth-token");
+  });
+
+  test("a change of password does not end a watch that has a certificate", async () => {
+    const permissions = new WatchPermissions(node, accessWith(undefined, true), callWith({}, "alice"));
+    await permissions.denialReason(create(WatchCreateRequestSchema, keys));
+    changePassword("alice");
+    expect(permissions.findRevocation(keys)).toBe(undefined);
+  });
+});
+
 describe("a login", () => {
   test("a login returns a simple token that authenticates later calls", async () => {
     const { token, header } = await loginAs("alice", "right");
@@ -263,6 +293,19 @@ describe("a login", () => {
       fault: "auth-old-revision",
     });
     expect(checks).toBe(12);
+  });
+
+  test("beside an etcd, a login takes two adjacent entries, and starts again if another comes between them", async () => {
+    const propose = node.propose.bind(node);
+    hasEtcdPeer = true;
+    Object.assign(node, {
+      propose: (command: Command) => {
+        if (proposed.length === 1) member.apply({ authStatus: {} });
+        return propose(command);
+      },
+    });
+    const { token } = await loginAs("alice", "right");
+    expect([token, proposed.length]).toEqual([`prefix.${member.machine.consistentIndex - 1}`, 4]);
   });
 
   test("a login does not write the password to the Raft log", async () => {

@@ -18,7 +18,10 @@ function startObserver() {
     streams.push(stream);
     return stream;
   };
-  const client = { election: { observe }, connect: async () => {} } as unknown as ElectionClient;
+  const client = {
+    election: { observe, leader: async () => ({}) },
+    connect: async () => {},
+  } as unknown as ElectionClient;
   const controller = new AbortController();
   const leaders: Leader[] = [];
   const outcome = (async () => {

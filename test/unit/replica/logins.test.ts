@@ -9,7 +9,19 @@ const TIMEOUT_MS = 7000;
 function setUp(catchUp = () => Promise.reject(new Error("no leader"))) {
   const clock = new ManualClock();
   const applied = new AppliedIndex(5);
-  return { clock, applied, logins: new Logins({ clock, applied, catchUp, ttlMs: TTL_MS, timeoutMs: TIMEOUT_MS }) };
+  return {
+    clock,
+    applied,
+    logins: new Logins({
+      clock,
+      applied,
+      catchUp,
+      passwordHashOf: () => Uint8Array.of(1),
+      hasEtcdPeer: () => false,
+      ttlMs: TTL_MS,
+      timeoutMs: TIMEOUT_MS,
+    }),
+  };
 }
 
 test("resolves a token immediately once its login is applied, until it has been unused for its TTL", () => {
@@ -27,6 +39,17 @@ test("waits for the login entry of a token that another member issued", async ()
   logins.add("u", "abc.8");
   applied.advanceTo(8);
   expect(await user).toBe("u");
+});
+
+test("waits one entry longer for a token that etcd issued, and accepts no other index", async () => {
+  const { applied, logins } = setUp();
+  const users = [logins.userOf("abc.5"), logins.userOf("def.6")];
+  logins.add("u", "abc.6");
+  applied.advanceTo(6);
+  expect(await users[0]).toBe("u");
+  logins.add("v", "def.7");
+  applied.advanceTo(7);
+  expect([await users[1], logins.userOf("abc.4"), logins.userOf("def.5")]).toEqual(["v", undefined, undefined]);
 });
 
 test("finds no user for a token whose login entry never arrives", async () => {
@@ -78,6 +101,7 @@ test("revokes the tokens of one user, or clears all tokens", () => {
 
 test("a token is pending only until its login is applied, and a malformed one never is", () => {
   const { applied, logins } = setUp();
+  for (const token of ["a.5", "a.6"]) logins.add("u", token);
   const pending = () => ["a.5", "a.6", "a.7", "a"].filter((token) => logins.isPending(token));
   expect(pending()).toEqual(["a.6", "a.7"]);
   applied.advanceTo(6);

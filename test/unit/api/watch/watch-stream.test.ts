@@ -35,7 +35,13 @@ const PREVIOUS_RECORD = encodeRecord(bytes("key"), new Uint8Array(1_000_000), {
 });
 
 /** Creates a stream with watchers on one key. Its client reads nothing until the test calls `read`. */
-function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = false, fragment = false } = {}) {
+function watchedStream({
+  watchers = WATCHERS,
+  prevKv = false,
+  progressNotify = false,
+  fragment = false,
+  isGoClient = true,
+} = {}) {
   const sinks: WatchSink[] = [];
   const state = { isSynced: true, syncChecks: 0, removed: 0 };
   const memory = testMemory().connect().call();
@@ -80,7 +86,7 @@ function watchedStream({ watchers = WATCHERS, prevKv = false, progressNotify = f
   const reading = Promise.withResolvers<void>();
   const call = {
     consumer: { memory },
-    metadata: (name: string) => (name === "client-api-version" ? "3.6" : undefined),
+    metadata: (name: string) => (isGoClient && name === "client-api-version" ? "3.6" : undefined),
     origin: { drain: vi.fn() },
     onCancelled: () => undefined,
     send: (response: WatchResponse) => sent.push(response) > watchers,
@@ -328,7 +334,7 @@ test.each([
 );
 
 test("a revocation drops queued events, and the progress notification that covers them", async () => {
-  const { stream, permissions, sinks, sent, read } = watchedStream({ watchers: 3 });
+  const { stream, permissions, sinks, sent, read } = watchedStream({ watchers: 3, isGoClient: false });
   await Promise.resolve();
   for (const sink of sinks.slice(0, 2)) sink.deliver([EVENT], 2, 2);
   stream.requestProgress();
@@ -344,8 +350,22 @@ test("a revocation drops queued events, and the progress notification that cover
   stream.close();
 });
 
+test("a stream that ends for a new password sends no queued event, and no progress beyond one", async () => {
+  const { stream, permissions, sinks, sent, read } = watchedStream({ watchers: 3 });
+  await Promise.resolve();
+  for (const sink of sinks.slice(0, 2)) sink.deliver([EVENT], 2, 2);
+  stream.requestProgress();
+  Object.assign(permissions, { revision: 7, findRevocation: () => new DomainError("password-changed") });
+  stream.onAuthChange();
+  stream.requestProgress();
+  read();
+  await expect(stream.closed).rejects.toMatchObject({ fault: "password-changed" });
+  expect(sent.filter(({ created }) => !created)).toEqual([]);
+  stream.close();
+});
+
 test("thousands of revoked watchers are canceled over many event-loop iterations", async () => {
-  const { stream, permissions, state } = watchedStream({ watchers: WATCHERS });
+  const { stream, permissions, state } = watchedStream({ watchers: WATCHERS, isGoClient: false });
   Object.assign(permissions, { revision: 7, findRevocation: () => new DomainError("permission-denied") });
   stream.onAuthChange();
   expect(state.removed).toBeLessThan(WATCHERS / 4);

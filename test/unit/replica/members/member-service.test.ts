@@ -54,7 +54,7 @@ describe("a promotion", () => {
     const { promote, calls } = setUp(2n);
     calls.promote.mockRejectedValue(error);
     expect(await promote(3n)).toBe(outcome);
-    expect(calls.promote.mock.calls).toEqual(timeoutsMs.map((timeoutMs) => [["m2"], 3n, timeoutMs]));
+    expect(calls.promote.mock.calls).toEqual(timeoutsMs.map((timeoutMs) => [["m2"], 3n, timeoutMs, undefined]));
   });
 
   test.each([

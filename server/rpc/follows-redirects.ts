@@ -1,5 +1,5 @@
-import { REDIRECT_MARK } from "../../rpc/redirect-mark.ts";
-import type { CallContext } from "../../rpc/service.ts";
+import { REDIRECT_MARK } from "./redirect-mark.ts";
+import type { CallContext } from "./service.ts";
 
 /** Checks whether the call comes from etcd's Go client, which is the only one that sends this header. */
 export function isFromGoClient(call: CallContext): boolean {
