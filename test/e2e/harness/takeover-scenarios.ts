@@ -1,6 +1,10 @@
+import { Client } from "../../../server/client/client.ts";
+import { OpenSessions } from "../../support/clients/open-sessions.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { APPEND_PREFIX } from "../observer/appending-client.ts";
 import type { Scenario } from "./scenario.ts";
-import { SOURCE_CREDENTIALS, startSourceEtcd, uninstallSourceEtcd } from "./source-etcd.ts";
+import { ROOT } from "./source-chart.ts";
+import { connectionTo, SOURCE_CREDENTIALS, startSourceEtcd, uninstallSourceEtcd } from "./source-etcd.ts";
 import {
   Application,
   fetchStatus,
@@ -31,11 +35,27 @@ async function startTakeover(test, application, size, source) {
   return addresses;
 }
 
-export const finishScenario = (release): Scenario => ({
-  title: `four Kvorum members take over from three etcd ${release} members, with authentication enabled and under writes`,
+/** Logs in at each member, and at once reads at each member of the other side. */
+async function checkTokens(test, sides) {
+  const clients = sides.map((addresses) => addresses.map((address) => new Client(connectionTo([address]))));
+  const refusals = [];
+  for (const [issuers, readers] of [clients, clients.toReversed()])
+    for (const issuer of issuers) {
+      const metadata = { token: (await issuer.auth.authenticate(ROOT)).token };
+      const read = ({ kv }) =>
+        kv.range({ key: Buffer.from("any") }, { metadata }).catch((error) => refusals.push(error));
+      await Promise.all(readers.map(read));
+    }
+  for (const client of clients.flat()) client.close();
+  test.check(refusals.length === 0, `the old and the new members accept each other's tokens ${refusals[0] ?? ""}`);
+}
+
+/** The operator's members issue simple tokens, so a client with a signed token must log in again when it moves. */
+export const finishScenario = (release, tokens): Scenario => ({
+  title: `four Kvorum members take over from three etcd ${release} members, with ${tokens} tokens and under writes, watches and leases`,
   run: async (test) => {
     await using application = new Application();
-    await startTakeover(test, application, 3, { release });
+    const oldAddresses = await startTakeover(test, application, 3, { release, tokens });
     await waitForPhase(test, "Holding");
     test.check(
       (await fetchStatus(test)).leader.startsWith("x-"),
@@ -49,7 +69,16 @@ export const finishScenario = (release): Scenario => ({
       "--patch=spec: {tls: {mode: Required}}",
     );
     test.check(/a takeover is in progress/.test(refusal ?? ""), "TLS cannot be required during the takeover");
-    await application.moveTo(await kvorumPodAddresses(test));
+    const newAddresses = await kvorumPodAddresses(test);
+    if (tokens === "simple") await checkTokens(test, [oldAddresses, newAddresses]);
+    using sessions = await OpenSessions.open({
+      ...connectionTo([...oldAddresses, ...newAddresses]),
+      // Only one etcd, because an etcd that lags refuses the token of another.
+      goEndpoints: tokens === "simple" ? connectionTo([oldAddresses[0], newAddresses[0]]).endpoints : [],
+      user: ROOT,
+      prefix: APPEND_PREFIX,
+    });
+    await application.moveTo(newAddresses);
     await setGoal(test, "Finish");
     await waitForPhase(test, "Finishing");
     await uninstallSourceEtcd(test);
@@ -57,6 +86,7 @@ export const finishScenario = (release): Scenario => ({
     await test.kubectl("wait", "etcdcluster/x", "--for=condition=Ready", "--timeout=110s");
     test.check((await memberNames(application)) === "x-0 x-1 x-2 x-3", "only the EtcdCluster's members are left");
     await application.verify(test);
+    await sessions.verify(test);
   },
 });
 

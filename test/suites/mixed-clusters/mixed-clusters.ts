@@ -1,22 +1,36 @@
+import { mkdtempDisposableSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { Option } from "commander";
 import { Lease } from "../../../server/proto/gen/rpc_pb.js";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
+import { OpenSessions } from "../../support/clients/open-sessions.ts";
 import { FaultMachines } from "../../support/faults/fault-machines.ts";
 import type { RoutedNetwork } from "../../support/faults/routed-network.ts";
 import { keepOption, parseNumber, serverOption, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
+import {
+  enableAuthentication,
+  logInAtEach,
+  refusedTokens,
+  ROOT_LOGIN,
+  tokenFlags,
+} from "../../support/members/authentication.ts";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { agreedLeader, makeLeader } from "../../support/members/leadership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
+import { waitUntil } from "../../support/time/wait-until.ts";
 import { LEADER_FAULTS } from "./leader-faults.ts";
 import { PAIRINGS, type Pairing } from "./pairings.ts";
-import { SingleAttemptWrites } from "./single-attempt-writes.ts";
+import { SingleAttemptWrites, WRITE_PREFIX } from "./single-attempt-writes.ts";
 
 const values = suiteCommand(
   "mixed-clusters",
   `Clusters of three in which one or two members are etcd or the last release of Kvorum, under writes through every member. With each side
 as the leader, the leader transfers leadership, is killed, is paused, is cut off and stops gracefully. No member may exit, no
-write may be lost or applied twice, and the hashes must be equal. Every member must renew leases. It needs root.`,
+write may be lost or applied twice, and the hashes must be equal. Every member must renew leases. The faults then repeat with
+authentication, with simple tokens beside one other server and signed tokens beside two. Every member must accept every member's
+token, and open watches and leases must last. It needs root.`,
 )
   .addOption(new Option("--with <names...>", "only these other servers").choices(Object.keys(PAIRINGS)))
   .option("--rounds <n>", "repetitions of the faults in each cluster", parseNumber, 1)
@@ -44,7 +58,11 @@ await verdicts.conclude(async () => {
 async function testCluster({ current, other }: Pairing, others: number): Promise<void> {
   await using machines = await FaultMachines.create();
   const firstBinaries = Array.from({ length: others }, () => other);
-  const cluster = await machines.createCluster({ binary: current, firstBinaries });
+  // With simple tokens, an etcd that lags refuses the token of another etcd.
+  const tokens = others === 1 ? "simple" : "jwt";
+  using keyFolder = mkdtempDisposableSync(join(tmpdir(), "kvorum-token-key-"));
+  const flags = tokenFlags(tokens, keyFolder.path);
+  const cluster = await machines.createCluster({ binary: current, firstBinaries, flags });
   let hasPassed = false;
   try {
     await cluster.start();
@@ -53,10 +71,11 @@ async function testCluster({ current, other }: Pairing, others: number): Promise
     using writes = new SingleAttemptWrites(cluster.members);
     try {
       for (let round = 0; round < values.rounds; round++) await deposeEachSide(cluster, machines.network, writes);
+      console.log(`with ${tokens} tokens`);
+      await deposeWithAuthentication(cluster, machines.network, writes);
     } finally {
       verifyNoExit(cluster.members);
     }
-    await writes.stop();
     await verifyData(cluster.members, writes);
     hasPassed = !verdicts.hasFailed;
   } finally {
@@ -64,7 +83,42 @@ async function testCluster({ current, other }: Pairing, others: number): Promise
   }
 }
 
-async function deposeEachSide(cluster: Cluster, network: RoutedNetwork, writes: SingleAttemptWrites): Promise<void> {
+/** Repeats the faults with authentication, and then stops the writes. */
+async function deposeWithAuthentication(
+  cluster: Cluster,
+  network: RoutedNetwork,
+  writes: SingleAttemptWrites,
+): Promise<void> {
+  const { members, endpoints } = cluster;
+  await enableAuthentication(members);
+  using sessions = await OpenSessions.open({
+    endpoints,
+    goEndpoints: endpoints,
+    user: ROOT_LOGIN,
+    prefix: WRITE_PREFIX,
+  });
+  const refusals: string[] = [];
+  const afterFault = async (): Promise<void> => {
+    // A member forgets the simple tokens when it restarts.
+    await waitUntil("every member serves a login", () => logInAtEach(members).then(() => true));
+    await writes.progress();
+    refusals.push(...(await refusedTokens(members)));
+  };
+  for (let round = 0; round < values.rounds; round++) await deposeEachSide(cluster, network, writes, afterFault);
+  verdicts.check(
+    refusals.length === 0,
+    `every member accepts the token of every member ${[...new Set(refusals)].join("; ")}`,
+  );
+  await writes.stop();
+  await sessions.verify(verdicts);
+}
+
+async function deposeEachSide(
+  cluster: Cluster,
+  network: RoutedNetwork,
+  writes: SingleAttemptWrites,
+  afterFault = () => writes.progress(),
+): Promise<void> {
   const { members } = cluster;
   const sides = { "the other server": cluster.member(0), "the server under test": cluster.member(2) };
   for (const [side, leader] of Object.entries(sides)) {
@@ -74,7 +128,7 @@ async function deposeEachSide(cluster: Cluster, network: RoutedNetwork, writes: 
       await writes.progress();
       await renewThroughEach(members);
       await inject({ network, leader, followers, writes });
-      await writes.progress();
+      await afterFault();
       verdicts.report(`${side} leads and ${fault}; then ${(await agreedLeader(members)).name} leads`);
     }
   }

@@ -1,8 +1,10 @@
+import { prefixEnd } from "../../../server/client/prefix-end.ts";
 import { KV } from "../../../server/proto/gen/rpc_pb.js";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 
+export const WRITE_PREFIX = "write/";
 const WRITE_EVERY_MS = 10;
 /** It exceeds the members' own timeout, so that the client cancels no write that a member would propose again. */
 const TIMEOUT_MS = 10_000;
@@ -19,7 +21,7 @@ interface Write {
 
 /** Writes new keys through every member. It never repeats a put, so a key with version 2 was applied twice. */
 export class SingleAttemptWrites implements Disposable {
-  /** The writes by their key, which is a number. */
+  /** The writes by the number in their key. */
   readonly #writes: Write[] = [];
   readonly #inFlight = new Set<Promise<unknown>>();
   readonly #members: readonly ClusterMember[];
@@ -55,8 +57,11 @@ export class SingleAttemptWrites implements Disposable {
 
   /** Reads all keys from a member, and describes each that contradicts the response to its write. */
   async violations({ client }: ClusterMember): Promise<readonly string[]> {
-    const { kvs } = await client.range({ key: bytes("0"), rangeEnd: bytes(":") }, TIMEOUT_MS);
-    const stored = new Map(kvs.map((kv) => [Number(Buffer.from(kv.key).toString()), kv]));
+    const { kvs } = await client.range(
+      { key: bytes(WRITE_PREFIX), rangeEnd: prefixEnd(bytes(WRITE_PREFIX)) },
+      TIMEOUT_MS,
+    );
+    const stored = new Map(kvs.map((kv) => [Number(Buffer.from(kv.key).toString().slice(WRITE_PREFIX.length)), kv]));
     return this.#writes.flatMap(({ member, revision, error }, number) => {
       const [kv, write] = [stored.get(number), `write ${number} through ${member.name}`];
       if (kv && kv.version !== 1n) return `${write} was applied ${kv.version} times`;
@@ -74,7 +79,7 @@ export class SingleAttemptWrites implements Disposable {
     const write: Write = { member };
     const number = this.#writes.push(write) - 1;
     const call = member.client
-      .call(KV.method.put, { key: bytes(String(number)) }, TIMEOUT_MS, number % 2 === 0 ? GO_CLIENT : {})
+      .call(KV.method.put, { key: bytes(`${WRITE_PREFIX}${number}`) }, TIMEOUT_MS, number % 2 === 0 ? GO_CLIENT : {})
       .then(
         ({ header }) => (write.revision = header?.revision),
         (error: unknown) => (write.error = details(error)),

@@ -31,7 +31,7 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
   ),
   step(
     "same-log",
-    "Writes in any protobuf encoding get etcd's log entries",
+    "Logins, and writes in any encoding, get etcd's log entries",
     ["Linux", "etcd"],
     search(testFiles("test/conformance/encodings/")),
   ),
