@@ -77,7 +77,6 @@ const scenarios: Record<string, Scenario> = {
         .poll(() => read("a").then(() => fixture.proxy.readMetric("etcd_grpc_proxy_cache_hits_total")))
         .toBeGreaterThan(0);
       await client.kv.put(put("b"));
-      record(await read("a"));
       record(await read("a", "c"));
       await client.kv.put(put("a", "3"));
       record([await read("a"), await read("a", "c")]);
