@@ -3,7 +3,7 @@ import { messageOf } from "../base/message-of.ts";
 import { buildConfig } from "./build-config.ts";
 import { readConfigFile } from "./sources/config-file.ts";
 import type { Config } from "./config.ts";
-import { addEnvironment, flagVariableName } from "./sources/environment.ts";
+import { addEnvironment, flagVariableName, refuseLookAlikeVariable } from "./sources/environment.ts";
 import type { Environment } from "./sources/environment.ts";
 import type { RawSettings } from "./sources/raw-settings.ts";
 import { ignoredSettingWarnings } from "./validation/ignored-setting-warnings.ts";
@@ -52,6 +52,8 @@ export function loadConfig(sources: ConfigSources): LoadedConfig {
   const release = parsed.rawSettings.get("compatibility") ?? sources.env[flagVariableName("compatibility")];
   if (isTrue(parsed.rawSettings.get("version")))
     return { kind: "version", version: compatibilityNamed(release).version };
+  const lookAlike = refuseLookAlikeVariable(sources.env);
+  if (lookAlike) return lookAlike;
   const path = parsed.rawSettings.get("config-file") || sources.env[flagVariableName("config-file")];
   const file = path ? tryReadFile(path, sources) : undefined;
   if (file?.kind === "refused") return file;

@@ -5,6 +5,7 @@ import type { FeatureGates } from "./feature-gates.ts";
 import { parseBool, parseInteger } from "../values/go-value.ts";
 import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
+import { lookAlikeInValue } from "../sources/look-alike.ts";
 import { parseServerUrls } from "../values/server-url.ts";
 import type { ServerUrl } from "../values/server-url.ts";
 import type { Option, OptionKind } from "./option.ts";
@@ -27,8 +28,11 @@ export type OptionValue = ValueOfKind[OptionKind];
 
 /** Parses the value of one flag. */
 export function parseOptionValue(option: Option, text: string): Parsed<OptionValue> {
+  const lookAlike = option.secret ? undefined : lookAlikeInValue(text);
+  if (lookAlike !== undefined) return rejected(lookAlike);
   if (option.choices !== undefined && !option.choices.includes(text)) {
-    return rejected(option.echoesInvalidChoice ? `invalid value ${JSON.stringify(text)}` : "invalid value");
+    const remedy = `it must be ${option.choices.map((choice) => JSON.stringify(choice)).join(" or ")}`;
+    return rejected(option.echoesInvalidChoice ? `invalid value ${JSON.stringify(text)}: ${remedy}` : remedy);
   }
   switch (option.kind) {
     case "bool":

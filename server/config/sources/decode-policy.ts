@@ -24,12 +24,11 @@ function parsePolicyText(text: string): Parsed<Policy> {
   const atLine = (offset: number, problem: string): Parsed<Policy> =>
     rejected(`line ${String(lineCounter.linePos(offset).line)}: ${problem}`);
   const documents = yaml.parseAllDocuments(text, { lineCounter, merge: true, prettyErrors: false, logLevel: "error" });
-  // This comes first, because such a character also causes syntax errors that do not show it.
+  const lookAlike = findLookAlike(text, documents, yaml);
+  if (lookAlike) return atLine(lookAlike.offset, lookAlike.problem);
   for (const scalar of documents.flatMap(scalarsOf)) {
     const [start = 0, end = 0] = scalar.range ?? [];
     const source = text.slice(start, end);
-    const lookAlike = findLookAlike(source);
-    if (lookAlike) return atLine(start + lookAlike.offset, lookAlike.problem);
     if (AMBIGUOUS_NUMBER.test(source))
       return atLine(start, `${source} is ambiguous: write ${source.replace(".", "")} or ${String(Number(source))}`);
   }

@@ -2,6 +2,7 @@ import { parseOptionValue } from "../flags/option-value.ts";
 import { ALL_FLAGS } from "../flags/options.ts";
 import { refusal, warning } from "../refusal.ts";
 import type { ConfigWarning, ConfigRefusal } from "../refusal.ts";
+import { lookAlikeInName } from "./look-alike.ts";
 import type { RawSettings } from "./raw-settings.ts";
 
 /** The environment variables of a process. */
@@ -21,6 +22,15 @@ const OTHER_KNOWN_VARIABLES = new Set(["ETCD_CONFIG_FILE", "ETCD_UNSUPPORTED_ARC
 /** Returns the name of a flag's environment variable, such as `ETCD_FOO_BAR` for `--foo-bar`. */
 export function flagVariableName(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
+}
+
+/** Refuses a variable whose name only looks like that of a setting, which would be ignored. */
+export function refuseLookAlikeVariable(environment: Environment): ConfigRefusal | undefined {
+  for (const name of Object.keys(environment).filter((variable) => variable.includes("ETCD_"))) {
+    const problem = lookAlikeInName(name);
+    if (problem !== undefined) return refusal(`invalid name of the variable ${JSON.stringify(name)}: ${problem}`);
+  }
+  return undefined;
 }
 
 /**

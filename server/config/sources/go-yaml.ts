@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 import type * as Yaml from "yaml";
 import { isMapping } from "../../base/is-mapping.ts";
+import { findLookAlike } from "./look-alike.ts";
 
 /**
  * Reads YAML and JSON in the same way as etcd's library (sigs.k8s.io/yaml, based on go-yaml v2), which partly follows
@@ -35,11 +36,17 @@ export function parseGoYaml(text: string): unknown {
   if (text.includes("\0")) throw new Error("it contains NUL characters: save it as UTF-8");
   const yaml = loadYamlLibrary();
   // The library does not treat a lone carriage return as a line break.
-  const [first, ...others] = yaml.parseAllDocuments(text.replaceAll(/\r(?!\n)/g, "\n"), {
+  const source = text.replaceAll(/\r(?!\n)/g, "\n");
+  const lineCounter = new yaml.LineCounter();
+  const documents = yaml.parseAllDocuments(source, {
     uniqueKeys: false,
     intAsBigInt: true,
     schema: "core",
+    lineCounter,
   });
+  const lookAlike = findLookAlike(source, documents, yaml);
+  if (lookAlike) throw new Error(`line ${String(lineCounter.linePos(lookAlike.offset).line)}: ${lookAlike.problem}`);
+  const [first, ...others] = documents;
   if (first === undefined) return null;
   if (first.errors[0]) throw first.errors[0];
   if (others.some((document) => nodeToValue(document.contents, document, yaml) !== null)) {

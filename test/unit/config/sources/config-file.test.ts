@@ -157,6 +157,10 @@ discovery-config:
 
   test.each([
     ["heartbeat-interval: x", "invalid value for heartbeat-interval in /etcd.yml: parse error"],
+    [
+      "initial-cluster-state: New",
+      'invalid value for initial-cluster-state in /etcd.yml: it must be "new" or "existing"',
+    ],
     ["name: {a: b}", "invalid value for name in /etcd.yml: the value has the wrong type"],
     ["data-dir: a\nData-Dir: b", "data-dir and Data-Dir are the same key"],
     ["name: a\n---\ndata-dir: d", 'settings after a second "---"'],

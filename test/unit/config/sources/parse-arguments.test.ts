@@ -68,7 +68,10 @@ describe("a command line in Go's syntax", () => {
       'invalid value "99999999999999999999" for flag -max-learners: value out of range',
     ],
     ["--grpc-keepalive-timeout=5", 'invalid value "5" for flag -grpc-keepalive-timeout: parse error'],
-    ["--initial-cluster-state=foo", 'invalid value "foo" for flag -initial-cluster-state: invalid value'],
+    [
+      "--initial-cluster-state=foo",
+      'invalid value "foo" for flag -initial-cluster-state: it must be "new" or "existing"',
+    ],
     [
       "--listen-client-urls=foo:1",
       'invalid value "foo:1" for flag -listen-client-urls: URL scheme must be http, https, unix, or unixs: foo:1',
