@@ -1,4 +1,5 @@
 import { flushLogs } from "../observability/log-queue.ts";
+import { quitWithReport } from "./quit-report.ts";
 
 /**
  * The environment variable in which the launcher passes the inherited disposition of SIGHUP: `ignored` or `default`.
@@ -24,6 +25,8 @@ export function isUnderNohup(): boolean {
 export function onShutdownSignal(stop: (signal: NodeJS.Signals) => Promise<void>): void {
   if (process.env[SIGHUP_VARIABLE] !== "default") process.on("SIGHUP", () => undefined);
   for (const signal of IGNORED_SIGNALS) process.on(signal, () => undefined);
+  // The exit may wait for a hung disk, so a second signal has its default action.
+  process.once("SIGQUIT", quitWithReport);
   let isStopping = false;
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.on(signal, () => {

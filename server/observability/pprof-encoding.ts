@@ -15,16 +15,23 @@ export interface Measure {
   readonly type: string;
   readonly unit: string;
   readonly period: number;
+  /** The type of the period, by which continuous profilers recognize Go's profiles. */
+  readonly periodType: string;
+  /** Whether each sample begins with the number of its periods. */
+  readonly hasCounts: boolean;
 }
 
 /** Encodes call trees in pprof's format, which is a compressed protobuf message. It holds only names of the code. */
 export async function encodePprof(roots: readonly CallNode[], measure: Measure, durationMs = 0): Promise<Uint8Array> {
   const stringTable = new StringTable();
   const valueType = { type: stringTable.dedup(measure.type), unit: stringTable.dedup(measure.unit) };
+  const countTypes = measure.hasCounts
+    ? [{ type: stringTable.dedup("samples"), unit: stringTable.dedup("count") }]
+    : [];
   const profile = new Profile({
     stringTable,
-    sampleType: [valueType],
-    periodType: valueType,
+    sampleType: [...countTypes, valueType],
+    periodType: { ...valueType, type: stringTable.dedup(measure.periodType) },
     period: measure.period,
     timeNanos: BigInt(Math.round(Date.now() - durationMs)) * 1_000_000n,
     durationNanos: Math.round(durationMs * 1e6),
@@ -43,9 +50,29 @@ export async function encodePprof(roots: readonly CallNode[], measure: Measure, 
   };
   const visit = ({ callFrame, amount, children }: CallNode, callers: readonly number[]): void => {
     const locationId = [idOf(callFrame), ...callers];
-    if (amount > 0) profile.sample.push(new Sample({ locationId, value: [amount] }));
+    const value = measure.hasCounts ? [amount / measure.period, amount] : [amount];
+    if (amount > 0) profile.sample.push(new Sample({ locationId, value }));
     for (const child of children) visit(child, locationId);
   };
   for (const root of roots) visit(root, []);
   return promisify(gzip)(await profile.encodeAsync());
+}
+
+/** Lists the stacks of a heap profile as text, the largest first. */
+export function heapText(roots: readonly CallNode[]): string {
+  const stacks: { readonly amount: number; readonly lines: string }[] = [];
+  const visit = (
+    { callFrame: { functionName, url, lineNumber }, amount, children }: CallNode,
+    callers: string,
+  ): void => {
+    const lines = `#\t${functionName || "(anonymous)"}${url === "" ? "" : `\t${url}:${lineNumber + 1}`}\n${callers}`;
+    if (amount > 0) stacks.push({ amount, lines });
+    for (const child of children) visit(child, lines);
+  };
+  for (const root of roots) visit(root, "");
+  const total = stacks.reduce((sum, { amount }) => sum + amount, 0);
+  const entries = stacks
+    .toSorted((a, b) => b.amount - a.amount)
+    .map(({ amount, lines }) => `${amount} bytes\n${lines}`);
+  return [`heap profile: ${total} bytes in use\n`, ...entries].join("\n");
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { getHeapStatistics } from "node:v8";
 import { after } from "../timers/after.ts";
 import { sharedWork } from "./shared-work.ts";
-import type { V8Profiler } from "./v8-profiler.ts";
+import type { HeapProfile, V8Profiler } from "./v8-profiler.ts";
 
 /** Go's default. */
 const DEFAULT_SECONDS = 30;
@@ -13,10 +13,13 @@ const WALKED_BYTES_PER_MS = 256 * 1024;
 const WOULD_CAUSE_ELECTION =
   "This member leads, and its heap is so large that a profile's pause could cause an election: " +
   'profile a follower, or run "etcdctl move-leader" first';
+/** Go's heap profile dates from its last collection, which may be this old. */
+const MAX_ALLOCS_AGE_MS = 120_000;
 const PATH = /^\/debug\/pprof(?:\/([^?]*))?(?:\?(.*))?$/s;
 const INDEX = `Kvorum has these profiles, which "go tool pprof" opens:
 /debug/pprof/profile?seconds=${DEFAULT_SECONDS}  CPU time of the main thread
-/debug/pprof/heap                memory in use`;
+/debug/pprof/heap                memory in use; add ?debug=1 for text
+/debug/pprof/allocs              the same, but up to two minutes old`;
 
 type Profiles = Pick<V8Profiler, "cpu" | "heap">;
 type Handler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
@@ -24,7 +27,8 @@ type Handler = (request: IncomingMessage, response: ServerResponse) => Promise<v
 /** Serves `/debug/pprof/` in a member and in the gRPC proxy, with the paths and headers of Go's net/http/pprof. */
 export class PprofEndpoints {
   readonly #profiler: Profiles;
-  readonly #heap: () => Promise<Uint8Array>;
+  readonly #heap: () => Promise<HeapProfile>;
+  #recentHeap: { readonly profile: Promise<HeapProfile>; readonly takenMs: number } | undefined;
   #isProfiling = false;
   /** Returns how long a pause of this process must be to cause an election. */
   harmfulPauseMs = (): number => Infinity;
@@ -50,13 +54,28 @@ export class PprofEndpoints {
       // URLSearchParams would take seconds for a query of a megabyte.
       const seconds = /(?:^|&)seconds=([^&]+)/.exec(query)?.[1];
       if (name === "") return sendText(response, 200, INDEX);
-      if (name !== "profile" && name !== "heap") return sendText(response, 404, `Unknown profile. ${INDEX}`);
+      if (!["profile", "heap", "allocs"].includes(name)) return sendText(response, 404, `Unknown profile. ${INDEX}`);
       if (getHeapStatistics().used_heap_size > this.harmfulPauseMs() * WALKED_BYTES_PER_MS)
         return sendText(response, 503, WOULD_CAUSE_ELECTION);
       if (name === "profile") return this.#serveCpu(Number(seconds ?? DEFAULT_SECONDS), request, response);
-      if (seconds === undefined) return sendProfile(response, name, await this.#heap());
-      sendText(response, 400, 'A heap profile takes no "seconds": compare two with "go tool pprof -diff_base"');
+      if (seconds !== undefined)
+        return sendText(
+          response,
+          400,
+          'A heap profile takes no "seconds": compare two with "go tool pprof -diff_base"',
+        );
+      const profile = await (name === "heap" ? this.#heap() : this.#allocs());
+      if (/(?:^|&)debug=[1-9]/.test(query)) return sendText(response, 200, profile.text());
+      sendProfile(response, name, await profile.encode());
     };
+  }
+
+  /** Continuous profilers fetch this every few seconds, and each new profile costs a full collection. */
+  #allocs(): Promise<HeapProfile> {
+    const nowMs = performance.now();
+    if (!this.#recentHeap || nowMs - this.#recentHeap.takenMs > MAX_ALLOCS_AGE_MS)
+      this.#recentHeap = { profile: this.#heap(), takenMs: nowMs };
+    return this.#recentHeap.profile;
   }
 
   async #serveCpu(seconds: number, request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -1,17 +1,28 @@
-import type { HeapProfiler, Profiler } from "node:inspector";
+import { console as inspectorConsole, type HeapProfiler, type Profiler } from "node:inspector";
 import { Session } from "node:inspector/promises";
 import { getHeapStatistics } from "node:v8";
 import { must } from "../base/assert.ts";
-import { encodePprof, type CallNode, type Measure } from "./pprof-encoding.ts";
+import { after, type RunningTimer } from "../timers/after.ts";
+import { encodePprof, heapText, type CallNode, type Measure } from "./pprof-encoding.ts";
 
 /** Both periods are Go's. */
-const CPU: Measure = { type: "cpu", unit: "nanoseconds", period: 10_000_000 };
-const HEAP: Measure = { type: "inuse_space", unit: "bytes", period: 512 * 1024 };
+const CPU: Measure = { type: "cpu", unit: "nanoseconds", period: 10_000_000, periodType: "cpu", hasCounts: true };
+const HEAP: Measure = { type: "inuse_space", unit: "bytes", period: 512 * 1024, periodType: "space", hasCounts: false };
 const BUFFERS = { functionName: "(buffers outside the heap)", url: "", lineNumber: -1 };
+/** How long V8's sampler keeps running after a CPU profile. A continuous profiler asks again within this time. */
+const STANDBY_MS = 90_000;
+const STANDBY_TITLE = "standby";
+
+/** The live objects at one moment. */
+export interface HeapProfile {
+  readonly encode: () => Promise<Uint8Array>;
+  readonly text: () => string;
+}
 
 /** Takes pprof profiles of this thread. Its inspector session stays within the process, and opens no port. */
 export class V8Profiler {
   readonly #session = new Session();
+  #standby: RunningTimer | undefined;
 
   /** Starts to sample allocations. V8 forgets a sample when it collects the object. */
   async start(): Promise<void> {
@@ -20,25 +31,38 @@ export class V8Profiler {
   }
 
   /** Returns the live objects by the stack that allocated them. V8 runs a full collection first. */
-  async heap(): Promise<Uint8Array> {
+  async heap(): Promise<HeapProfile> {
     const { profile } = await this.#session.post("HeapProfiler.getSamplingProfile");
     const buffers = { callFrame: BUFFERS, amount: getHeapStatistics().external_memory, children: [] };
-    return encodePprof([...profile.head.children.map(heapNode), buffers], HEAP);
+    const roots = [...profile.head.children.map(heapNode), buffers];
+    return { encode: () => encodePprof(roots, HEAP), text: () => heapText(roots) };
   }
 
-  /** Samples the stack until `wait` resolves. Calls must not overlap. */
+  /**
+   * Samples the stack until `wait` resolves. Calls must not overlap.
+   *
+   * V8 walks its whole heap when its sampler starts, and stops the sampler with the last profile. A second profile, whose
+   * result is dropped, therefore bridges the time until the next call.
+   */
   async cpu(wait: () => Promise<void>): Promise<Uint8Array> {
     const session = this.#session;
-    await session.post("Profiler.enable");
-    try {
+    if (!this.#standby) {
+      await session.post("Profiler.enable");
       await session.post("Profiler.setSamplingInterval", { interval: CPU.period / 1000 });
-      await session.post("Profiler.start");
-      await wait();
-      const { profile } = await session.post("Profiler.stop");
-      return await encodePprof(cpuRoots(profile), CPU, (profile.endTime - profile.startTime) / 1000);
-    } finally {
-      await session.post("Profiler.disable");
     }
+    await session.post("Profiler.start");
+    if (this.#standby) inspectorConsole.profileEnd(STANDBY_TITLE);
+    this.#standby?.cancel();
+    await wait();
+    inspectorConsole.profile(STANDBY_TITLE);
+    this.#standby = after(STANDBY_MS, () => this.#stopSampler(), { keepsAlive: false });
+    const { profile } = await session.post("Profiler.stop");
+    return encodePprof(cpuRoots(profile), CPU, (profile.endTime - profile.startTime) / 1000);
+  }
+
+  #stopSampler(): void {
+    this.#standby = undefined;
+    void this.#session.post("Profiler.disable");
   }
 }
 

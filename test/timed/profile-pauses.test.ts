@@ -11,6 +11,8 @@ import { eventLoopDelay } from "../support/metrics/event-loop-delay.ts";
 
 /** Half of the default election timeout. */
 const MAX_PAUSE_MS = 500;
+/** The default heartbeat interval. */
+const MAX_REPEATED_PAUSE_MS = 100;
 
 /** They make the heap four times as large as that of an empty member. */
 const LEASES = 200_000;
@@ -29,17 +31,24 @@ test("profiles of a loaded leader cause no election", async () => {
     expect(response.status).toBe(200);
     return response.text();
   };
-  const measure = async (name: string, run: () => Promise<unknown>) => {
+  const measure = async (name: string, run: () => Promise<unknown>, limitMs = MAX_PAUSE_MS) => {
     await eventLoopDelay(clientUrl);
     await run();
     const { maxMs } = (await eventLoopDelay(clientUrl))!;
-    checkFigure(maxMs < MAX_PAUSE_MS, `${name}: the longest pause is ${maxMs.toFixed(0)} ms`);
+    checkFigure(maxMs < limitMs, `${name}: the longest pause is ${maxMs.toFixed(0)} ms`);
   };
   await measure("no profile", () => sleep(5000));
   let profile: Promise<string> | undefined;
   await measure("the start of a CPU profile", () => ((profile = get("/debug/pprof/profile?seconds=30")), sleep(2000)));
   await measure("its sampling", () => sleep(26_000));
   await measure("its end", () => profile!);
+  await measure(
+    "three more CPU profiles of ten seconds",
+    async () => {
+      for (let count = 0; count < 3; count++) await get("/debug/pprof/profile?seconds=10");
+    },
+    MAX_REPEATED_PAUSE_MS,
+  );
   await measure("a heap profile", () => get("/debug/pprof/heap"));
   console.log(
     `the heap has ${(seriesValue(await get("/metrics"), "nodejs_heap_size_used_bytes")! / 1e6).toFixed(0)} MB`,

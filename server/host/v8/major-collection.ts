@@ -1,6 +1,7 @@
 import { constants, PerformanceObserver } from "node:perf_hooks";
-import { getHeapStatistics, setFlagsFromString } from "node:v8";
+import { getHeapStatistics } from "node:v8";
 import { gcKind } from "./major-marking.ts";
+import { switchRemovedFlag } from "./removed-flags.ts";
 
 /** V8 starts a major collection once buffers have grown by this much since the last one. */
 const TRIGGER_BYTES = 64 * 1024 * 1024;
@@ -9,7 +10,7 @@ let hasBufferTrigger = true;
 
 /** Without that trigger, buffers count only against the heap's allowed growth, and may grow by 30% of their own size. */
 export function setBufferTrigger(isOn: boolean): void {
-  if (isOn !== hasBufferTrigger) setFlagsFromString(`--${isOn ? "no-" : ""}external-memory-accounted-in-global-limit`);
+  if (isOn !== hasBufferTrigger) switchRemovedFlag("external-memory-accounted-in-global-limit", !isOn);
   hasBufferTrigger = isOn;
 }
 

@@ -10,6 +10,7 @@ import { gcKind } from "./major-marking.ts";
 import { collectNearLimit } from "./memory-pressure.ts";
 import { processMemoryRelease } from "./memory-release.ts";
 import { makeGlobalsPlain } from "./plain-globals.ts";
+import { switchRemovedFlag } from "./removed-flags.ts";
 
 /**
  * How much the old generation may grow before it is collected. V8's default uses a third more memory and saves no CPU
@@ -61,7 +62,7 @@ export function tuneCollector(): void {
   // With pretenuring, V8 allocates objects directly in the old generation if many from the same site survived one
   // collection. The rows of a scan would then keep their buffers until the next full collection, which blocks the event
   // loop for 50 ms to free them.
-  setFlagsFromString("--no-allocation-site-pretenuring");
+  switchRemovedFlag("allocation-site-pretenuring", false);
   // A lightly loaded member often has no request in progress during a full collection. By default, V8 then soon frees the
   // hidden classes of a request's objects, and must compile the request path again.
   setFlagsFromString("--retain-maps-for-n-gc=1000");

@@ -1,11 +1,3 @@
-/**
- * The metric families that etcd exposes and Kvorum does not, each with the reason. A trailing `*` matches any suffix.
- */
-export const ETCD_ONLY: Readonly<Record<string, string>> = {
-  "process_network_*": "Linux counts the bytes of the whole network namespace, not those of a process",
-  process_virtual_memory_max_bytes: "Node exposes its address space limit only in a full diagnostic report",
-};
-
 /** The metric families that Kvorum exposes and etcd does not. */
 export const KVORUM_ONLY: Readonly<Record<string, string>> = {
   "kvorum_*": "specific to Kvorum",

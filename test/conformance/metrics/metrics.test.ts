@@ -5,7 +5,7 @@ import { metricFamilies, type MetricFamily } from "../../support/metrics/metric-
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { ONLY_AFTER_FAILURES, isListed, ETCD_ONLY, KVORUM_ONLY } from "./deliberate-differences.ts";
+import { ONLY_AFTER_FAILURES, isListed, KVORUM_ONLY } from "./deliberate-differences.ts";
 
 type Families = ReadonlyMap<string, MetricFamily>;
 
@@ -130,7 +130,7 @@ describe.each([
     const etcdFamilies = withoutFailureMetrics(await collectFamilies(reference, detail));
     const kvorumFamilies = withoutFailureMetrics(await collectFamilies(server, detail));
     expect(featureGates(kvorumFamilies)).toEqual(expect.arrayContaining(featureGates(etcdFamilies)));
-    const missing = [...etcdFamilies.keys()].filter((name) => !kvorumFamilies.has(name) && !isListed(ETCD_ONLY, name));
+    const missing = [...etcdFamilies.keys()].filter((name) => !kvorumFamilies.has(name));
     const additional = [...kvorumFamilies.keys()].filter(
       (name) => !etcdFamilies.has(name) && !isListed(KVORUM_ONLY, name),
     );

@@ -33,10 +33,11 @@ async function fetchProfile(url: string) {
   };
   const samples = profile.sample.map(({ locationId, value }) => ({
     stack: locationId.map(nameOf).join(" < "),
-    amount: Number(value[0]),
+    amount: Number(value.at(-1)),
   }));
   const sum = (pattern: RegExp) => samples.reduce((total, s) => total + (pattern.test(s.stack) ? s.amount : 0), 0);
-  return { types: profile.sampleType.map(({ type, unit }) => `${text(type)}/${text(unit)}`), sum };
+  const typeName = ({ type, unit }) => `${text(type)}/${text(unit)}`;
+  return { types: profile.sampleType.map(typeName), period: typeName(profile.periodType), sum };
 }
 
 async function whileWriting<T>(client: EtcdClient, task: Promise<T>): Promise<T> {
@@ -51,7 +52,7 @@ async function whileWriting<T>(client: EtcdClient, task: Promise<T>): Promise<T>
 test("a CPU profile of the built member names the functions that serve its load, and no key or value", async () => {
   const { client, clientUrl } = await startMember("--enable-pprof");
   const { types, sum } = await whileWriting(client, fetchProfile(`${clientUrl}/debug/pprof/profile?seconds=3`));
-  expect(types).toEqual(["cpu/nanoseconds"]);
+  expect(types).toEqual(["samples/count", "cpu/nanoseconds"]);
   expect(sum(/#applyRequest:\d+ < .*#drain:/)).toBeGreaterThan(0);
   expect(sum(/\(idle\)/)).toBe(0);
 });
@@ -66,6 +67,23 @@ test("a heap profile shows the memory that stays in use", async () => {
   expect(types).toEqual(["inuse_space/bytes"]);
   expect(sum(/grant/i)).toBeGreaterThan(before.sum(/grant/i));
   expect(sum(/^\(buffers outside the heap\)$/)).toBeGreaterThan(0);
+});
+
+test("each of a continuous profiler's CPU profiles covers only its own time", async () => {
+  const { client, clientUrl } = await startMember("--enable-pprof");
+  const url = `${clientUrl}/debug/pprof/profile?seconds=2`;
+  await fetchProfile(url);
+  expect((await whileWriting(client, fetchProfile(url))).sum(/#applyRequest:/)).toBeGreaterThan(0);
+  expect((await fetchProfile(url)).sum(/#applyRequest:/)).toBe(0);
+});
+
+test("the heap is also served under the names that continuous profilers use, and as text", async () => {
+  const { clientUrl } = await startMember("--enable-pprof");
+  const allocs = await fetchProfile(`${clientUrl}/debug/pprof/allocs`);
+  expect(allocs).toMatchObject({ types: ["inuse_space/bytes"], period: "space/bytes" });
+  const response = await fetch(`${clientUrl}/debug/pprof/heap?debug=1`);
+  expect(response.headers.get("content-type")).toBe("text/plain; charset=utf-8");
+  expect(await response.text()).toMatch(/^heap profile: \d+ bytes.*^\d+ bytes\n#\t\(buffers outside the heap\)/ms);
 });
 
 test.each([
@@ -125,7 +143,10 @@ test("the gRPC proxy serves profiles on its client port, and not on its metrics 
   const flags = [`--endpoints=${clientUrl}`, `--listen-addr=${address}`, `--metrics-addr=http://${metricsAddress}`];
   const proxy = startProcess([...serverBinary("kvorum").command, "grpc-proxy", "start", "--enable-pprof", ...flags]);
   await proxy.logged("started gRPC proxy");
-  expect((await fetchProfile(`http://${address}/debug/pprof/profile?seconds=1`)).types).toEqual(["cpu/nanoseconds"]);
+  expect((await fetchProfile(`http://${address}/debug/pprof/profile?seconds=1`)).types).toEqual([
+    "samples/count",
+    "cpu/nanoseconds",
+  ]);
   expect((await fetchProfile(`http://${address}/debug/pprof/heap`)).sum(/./)).toBeGreaterThan(0);
   expect(await statusOf(`http://${metricsAddress}/debug/pprof/heap`)).toBe(404);
 });

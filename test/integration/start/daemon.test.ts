@@ -50,12 +50,25 @@ describe.each(["etcd", "kvorum"])("%s", (name) => {
     }
   });
 
+  test("prints its state on SIGQUIT, without its settings, and exits with 2", async () => {
+    const member = await startServer(["env", "TOKEN=s3cr3t", ...command], tempFolder(), [
+      "--initial-cluster-token=s3cr3t",
+    ]);
+    member.signal("SIGQUIT");
+    await member.ended();
+    const [, report] = member.log.split("SIGQUIT: quit\n");
+    expect(member.exit).toBe(2);
+    expect(report).toMatch(name === "etcd" ? /goroutine/ : /"javascriptStack".*"type": "tcp"/s);
+    expect(report).not.toContain("s3cr3t");
+  });
+
   test("ignores the variables that a host has set for other programs", async () => {
     const broken = join(tempFolder(), "broken");
     writeFileSync(broken, "[unclosed");
     const variables = [
       ["NODE_OPTIONS=--require /removed/agent.js", "NODE_DEBUG=*", "NODE_CHANNEL_FD=9", "NODE_UNIQUE_ID=1"],
       [`OPENSSL_CONF=${broken}`, "NODE_ICU_DATA=/removed", "NODE_EXTRA_CA_CERTS=", "NODE_COMPILE_CACHE=/dev/null/x"],
+      ["NODE_USE_ENV_PROXY=1", "HTTP_PROXY=127.0.0.1:1"],
       ["HOME=/removed", "TMPDIR=/removed", "LC_ALL=xx_XX", "TZ=Nowhere/City", "FORCE_COLOR=3", "UV_THREADPOOL_SIZE=1"],
     ].flat();
     const member = await startServer(["env", "-i", ...variables, ...command], tempFolder(), FLAGS);

@@ -8,7 +8,7 @@ import { PprofEndpoints } from "../../../server/observability/pprof-endpoints.ts
 async function serve() {
   const profiler = {
     isRunning: false,
-    heap: vi.fn(async () => Buffer.from("heap")),
+    heap: vi.fn(async () => ({ encode: async () => Buffer.from("heap"), text: () => "text" })),
     async cpu(wait: () => Promise<void>) {
       this.isRunning = true;
       await wait();
@@ -34,6 +34,9 @@ async function serve() {
 test.each([
   ["/debug/pprof/", /^200 .*\/profile.*\/heap/s],
   ["/debug/pprof/heap?gc=1", /^200 heap$/],
+  ["/debug/pprof/heap?debug=0", /^200 heap$/],
+  ["/debug/pprof/heap?gc=1&debug=1", /^200 text/],
+  ["/debug/pprof/allocs", /^200 heap$/],
   ["/debug/pprof/profile?seconds=1", /^200 cpu$/],
   ["/debug/pprof/goroutine?debug=2", /^404 Unknown profile.*\/profile.*\/heap/s],
   ["/debug/pprof/heap?seconds=5", /^400 .*-diff_base/],
@@ -56,3 +59,18 @@ test.each(["end", "resetAndDestroy"] as const)(
     expect(await get("/debug/pprof/profile?seconds=1")).toBe("200 cpu");
   },
 );
+
+test("scrapes of allocs share one collection for two minutes, and heap always takes its own", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { profiler, get } = await serve();
+  const collectionsAfter = async (name: string, delayMs: number) => {
+    vi.advanceTimersByTime(delayMs);
+    await get(`/debug/pprof/${name}`);
+    return profiler.heap.mock.calls.length;
+  };
+  expect(await collectionsAfter("allocs", 0)).toBe(1);
+  expect(await collectionsAfter("allocs", 119_000)).toBe(1);
+  expect(await collectionsAfter("allocs", 2000)).toBe(2);
+  expect(await collectionsAfter("heap", 0)).toBe(3);
+});

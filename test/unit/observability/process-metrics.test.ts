@@ -1,13 +1,30 @@
+import { once } from "node:events";
+import { connect, createServer, type AddressInfo } from "node:net";
 import { Registry } from "@prometheus-io/client";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
+import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { collectProcessMetrics } from "../../../server/observability/process-metrics.ts";
 
-test("the process metrics wake no idle process, and omit the metrics that would need that", () => {
-  const setInterval = vi.spyOn(globalThis, "setInterval");
-  onTestFinished(() => setInterval.mockRestore());
-  const registry = new Registry();
-  collectProcessMetrics(registry);
-  expect(setInterval.mock.calls.map(([, delayMs]) => delayMs).filter((delayMs) => delayMs < 3_600_000)).toEqual([]);
-  const names = registry.getMetricsAsArray().map(({ name }) => name);
-  expect(names.filter((name) => name.startsWith("nodejs_eventloop_"))).toEqual(["nodejs_eventloop_lag_seconds"]);
-});
+const BYTES = 1_000_000;
+
+test.runIf(process.platform === "linux")(
+  "the network counters grow with the traffic, as in Go's collector",
+  async () => {
+    const registry = new Registry();
+    collectProcessMetrics(registry);
+    const before = await registry.metrics();
+    const server = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    await once(
+      connect((server.address() as AddressInfo).port, "127.0.0.1")
+        .end(Buffer.alloc(BYTES))
+        .resume(),
+      "close",
+    );
+    server.close();
+    const after = await registry.metrics();
+    for (const name of ["process_network_receive_bytes_total", "process_network_transmit_bytes_total"])
+      expect(seriesValue(after, name)! - seriesValue(before, name)!).toBeGreaterThan(BYTES);
+    expect(seriesValue(after, "process_virtual_memory_max_bytes")).toBeGreaterThan(process.memoryUsage.rss());
+  },
+);
