@@ -9,8 +9,6 @@ export interface Compatibility {
   readonly version: string;
   /** The highest cluster version and storage version that the member supports. */
   readonly release: MinorVersion;
-  /** Whether a keys-only range returns the keys' leases. A range that is sorted by value always returns them. */
-  readonly keysOnlyHasLease: boolean;
   /** The error to report when a put in a transaction needs an existing key and a lease, and neither exists. */
   readonly txnPutReportsMissing: "key" | "lease";
   readonly authStatusNeedsRoot: boolean;
@@ -58,7 +56,6 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
   "3.6": {
     version: "3.6.16",
     release: { major: 3, minor: 6 },
-    keysOnlyHasLease: true,
     txnPutReportsMissing: "key",
     authStatusNeedsRoot: true,
     alarmSuffix: " ",
@@ -80,7 +77,6 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
   "3.7": {
     version: "3.7.4",
     release: { major: 3, minor: 7 },
-    keysOnlyHasLease: false,
     txnPutReportsMissing: "lease",
     authStatusNeedsRoot: false,
     alarmSuffix: "",

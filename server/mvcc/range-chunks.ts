@@ -89,7 +89,7 @@ export class RangeChunks {
       header,
       more,
       count,
-      strip: recordStripper(this.#view, request),
+      strip: recordStripper(request),
       sortAndLimit: undefined,
     };
     return { read: buildRangeResponse(this.#cache, { neededVersions, frame }, this.#cacheAllowance) };

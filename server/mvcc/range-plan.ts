@@ -11,7 +11,7 @@ import { SLICE_KEYS, VersionCollector } from "./version-collector.ts";
 import type { HistoryIndex } from "./key-history.ts";
 import { keyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
-import { withoutValue, withoutValueAndLease } from "./record-codec.ts";
+import { withoutValue } from "./record-codec.ts";
 import { revisionHeader } from "./response-header.ts";
 import { SMALL_BYTES } from "../memory/client-limits.ts";
 import { sortByValue } from "./sort-by-value.ts";
@@ -82,7 +82,7 @@ export function* planRange(view: RangeView, request: RangeRequest): Fetching<Ran
     if (revision < view.cleanedRevision) throw new DomainError("compacted");
     rest = collector.visit(view.index, rest);
   }
-  return yield* finishPlan(collector, request, currentRevision, recordStripper(view, request));
+  return yield* finishPlan(collector, request, currentRevision, recordStripper(request));
 }
 
 /**
@@ -96,9 +96,8 @@ export function readRevision(view: RangeView, requestedRevision: Revision): Revi
 }
 
 /** Returns the function that strips the records of a keys-only range, or undefined for other ranges. */
-export function recordStripper(view: RangeView, { keysOnly, sortTarget }: RangeRequest): RangeFrame["strip"] {
-  if (!keysOnly) return undefined;
-  return view.compatibility.keysOnlyHasLease || sortTarget === SortTarget.VALUE ? withoutValue : withoutValueAndLease;
+export function recordStripper({ keysOnly }: RangeRequest): RangeFrame["strip"] {
+  return keysOnly ? withoutValue : undefined;
 }
 
 /** Returns the function that sorts and limits the records of a range sorted by value, or undefined for other ranges. */

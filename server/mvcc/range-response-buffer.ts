@@ -16,7 +16,7 @@ const MARGIN_BYTES = 64;
  * collection.
  */
 export class RangeResponseBuffer {
-  readonly length: number;
+  length: number;
   /** The number of records that have been added. */
   count = 0;
   #writer: WireWriter | undefined;
@@ -56,6 +56,20 @@ export class RangeResponseBuffer {
     writer.byte(KVS_TAG);
     writer.varint(length);
     return writer;
+  }
+
+  /** Returns a function that drops the records that are added from now on. */
+  checkpoint(): () => void {
+    const [{ count }, { position }] = [this, this.#requireWriter()];
+    return () => {
+      this.count = count;
+      this.#requireWriter().position = position;
+    };
+  }
+
+  /** Gives up the space that the records have not filled. */
+  trim(): void {
+    this.length = Math.min(this.length, this.#requireWriter().position - MARGIN_BYTES);
   }
 
   /** Returns copies of the records. */

@@ -70,15 +70,21 @@ export function putPayloadBytes({ key, value, lease }: Pick<KeyValue, "key" | "v
 }
 
 /** Returns the size of what `writeKeyRecord` writes. */
-export function keyRecordSize(keyLength: number, { createRevision, main, version }: KeyVersion): number {
-  return lengthDelimitedSize(keyLength) + counterSize(createRevision) + counterSize(main) + counterSize(version);
+export function keyRecordSize(
+  keyLength: number,
+  { createRevision, main, version }: KeyVersion,
+  lease: LeaseId,
+): number {
+  const counterBytes = counterSize(createRevision) + counterSize(main) + counterSize(version);
+  return lengthDelimitedSize(keyLength) + counterBytes + numberFieldSize(lease);
 }
 
-/** Writes the fields of a record that the key index holds, which are all but the value and the lease. */
+/** Writes a record without its value. */
 export function writeKeyRecord(
   writer: WireWriter,
   history: KeyHistory,
   { createRevision, main, version }: KeyVersion,
+  lease: LeaseId,
 ): void {
   writer.byte(TAG.key);
   writer.varint(history.keyLength);
@@ -86,6 +92,7 @@ export function writeKeyRecord(
   writeCounter(writer, TAG.create, createRevision);
   writeCounter(writer, TAG.mod, main);
   writeCounter(writer, TAG.version, version);
+  writer.numberField(TAG.lease, lease);
 }
 
 /** Encodes the record of a deletion, which holds only the key. */
@@ -163,18 +170,6 @@ export function withoutValue(record: Uint8Array): Uint8Array {
   stripped.set(record.subarray(0, start));
   stripped.set(record.subarray(end), start);
   return stripped;
-}
-
-/** Like `withoutValue`, but also removes the lease. The value and the lease are the record's last fields. */
-export function withoutValueAndLease(record: Uint8Array): Uint8Array {
-  const reader = new WireReader(record);
-  while (!reader.done) {
-    const end = reader.position;
-    const tag = reader.tag();
-    if (tag === TAG.value || tag === TAG.lease) return new Uint8Array(record.subarray(0, end));
-    reader.skip(tag, 0);
-  }
-  return record;
 }
 
 function readField(reader: WireReader, kv: KeyValue): void {

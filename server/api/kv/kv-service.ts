@@ -116,8 +116,10 @@ function executeRange(node: Node, request: RangeRequest, call: CallContext): Ran
 }
 
 function* readAndEncode(node: Node, request: RangeRequest, { consumer }: CallContext): Fetching<RangeResponse> {
-  const { mvcc } = node.machine;
-  const read = isIndexOnly(mvcc, request) ? readKeysOnly(mvcc, request) : readRecords(mvcc, request, consumer?.memory);
+  const { mvcc, lessor } = node.machine;
+  const read = isIndexOnly(request)
+    ? readKeysOnly(mvcc, { cache: mvcc, leases: lessor }, request)
+    : readRecords(mvcc, request, consumer?.memory);
   const response = completeHeader(node, yield* read);
   // A range is encoded in place only if the transport holds a single copy of the response. Over HTTP, the JSON takes
   // several times the size of the message, so the encoded copy is counted against the memory budget too.

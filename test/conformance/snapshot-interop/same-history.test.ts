@@ -7,6 +7,7 @@ import { startServer } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { HAS_LONG_CASES, TEST_SEED } from "../../support/harness/test-seed.ts";
 
+const KEY_ONLY_LEASE = /(?<="value":""),"lease":"-?\d+n"/g;
 /** The number of calls per seed. */
 const OPERATION_COUNT = HAS_LONG_CASES ? 10_000 : 4000;
 const HASH_CHECK_INTERVAL = 500;
@@ -45,7 +46,9 @@ test.each([
     for (let i = 1; i <= OPERATION_COUNT; i++) {
       const call = operations.next();
       const [expected, actual] = await Promise.all([comparableResponse(call, etcd), comparableResponse(call, kvorum)]);
-      expect(actual, `call ${i}: ${call.name}`).toEqual(expected);
+      // etcd 3.7 omits the leases of a keys-only range by mistake (etcd#22209).
+      const mask = ({ text }: typeof actual) => (reference === "etcd" ? text : text.replaceAll(KEY_ONLY_LEASE, ""));
+      expect(mask(actual), `call ${i}: ${call.name}`).toEqual(mask(expected));
       if (expected.revision === undefined) refused++;
       else operations.observe(expected.revision);
       if (i % HASH_CHECK_INTERVAL === 0)

@@ -30,15 +30,7 @@ const keysOnly = { key, keysOnly: true };
 const CALLS: Readonly<Record<string, (client: Client) => Promise<unknown>>> = {
   grant: ({ lease }) => lease.leaseGrant({ ID: 77n, TTL: 600n }),
   put: ({ kv }) => kv.put({ key, value: bytes("v"), lease: 77n }),
-  "keys only": ({ kv }) => kv.range(keysOnly),
   "keys only, sorted by value": ({ kv }) => kv.range({ ...keysOnly, sortTarget: RangeRequest_SortTarget.VALUE }),
-  "keys only, in a txn": ({ kv }) =>
-    kv.txn({
-      success: [
-        { request: { case: "requestPut", value: { key, lease: 77n } } },
-        { request: { case: "requestRange", value: keysOnly } },
-      ],
-    }),
   "put with a missing key and lease": ({ kv }) =>
     kv.txn({
       success: [{ request: { case: "requestPut", value: { key: bytes("no"), ignoreValue: true, lease: 5n } } }],
@@ -73,7 +65,6 @@ const RESPONSE_BY_DIFFERENCE: Readonly<
 > = {
   version: "versions",
   release: "downgrade to 3.6",
-  keysOnlyHasLease: "keys only",
   txnPutReportsMissing: "put with a missing key and lease",
   authStatusNeedsRoot: "auth status without credentials",
   alarmSuffix: "alarms",
@@ -129,7 +120,23 @@ test("where etcd 3.6 and 3.7 differ, a member responds like the release of its c
     .filter((response) => !etcd36Responses.includes(response))
     .map((response) => response.split(":")[0]);
   expect(changed).toEqual(expect.arrayContaining(Object.values(RESPONSE_BY_DIFFERENCE)));
-  expect(changed).toHaveLength(12);
+  expect(changed).toHaveLength(10);
+});
+
+// etcd 3.7 omits the lease by mistake (etcd#22209). Vitess's locks need it.
+test.each(["etcd", "source", "source-3.7"])("%s returns the lease in a keys-only range", async (server) => {
+  const { clientUrl } = await startServer(serverBinary(server).command, tempFolder());
+  const client = new Client({ endpoints: [clientUrl] });
+  onTestFinished(() => client.close());
+  await CALLS.grant(client);
+  await CALLS.put(client);
+  const { responses } = await client.kv.txn({ success: [{ request: { case: "requestRange", value: keysOnly } }] });
+  const descending = await client.kv.range({ ...keysOnly, sortOrder: 2 });
+  const current = await client.kv.range(keysOnly);
+  await client.kv.put({ key });
+  const earlier = await client.kv.range({ ...keysOnly, revision: 2n });
+  for (const { kvs } of [responses[0].response.value, descending, current, earlier])
+    expect(kvs.map(({ lease, value }) => [lease, value.length])).toEqual([[77n, 0]]);
 });
 
 test.each([

@@ -1,9 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { COMPATIBILITIES } from "../../../server/base/compatibility.ts";
-import { planRange, recordStripper } from "../../../server/mvcc/range-plan.ts";
-import { decodeRecord, encodeRecord } from "../../../server/mvcc/record-codec.ts";
+import { planRange } from "../../../server/mvcc/range-plan.ts";
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
@@ -66,16 +64,4 @@ test.each([
   expect(compacting.run(kept).frame.count).toBe(5000);
   compacting.compact(5002);
   expect(() => compacting.run(passed)).toThrow("compacted");
-});
-
-test.each([
-  ["3.6", "KEY", 7n],
-  ["3.7", "KEY", 0n],
-  ["3.7", "VALUE", 7n],
-])("as in etcd %s, a keys-only range sorted by %s returns the lease %d", (version, target, expected) => {
-  const request = create(RangeRequestSchema, { keysOnly: true, sortTarget: SortTarget[target] });
-  const strip = recordStripper({ compatibility: COMPATIBILITIES[version] }, request);
-  const record = encodeRecord(bytes("a"), bytes("v"), { createRevision: 2, modRevision: 2, version: 1, lease: 7n });
-  const { lease, value } = decodeRecord(strip(record));
-  expect([lease, value.length]).toEqual([expected, 0]);
 });
