@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
+import { decrypterFor } from "../../../../../operator/backup/encryption/age-cipher.ts";
 import { readEncryptionKeys } from "../../../../../operator/backup/encryption/encryption-keys.ts";
 import { toJobError } from "../../../../../operator/backup/job/job-error.ts";
 import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
@@ -103,6 +104,20 @@ test.each([
     code: "Foreign",
     message,
   });
+});
+
+test("a header without an end is refused after 2 MiB, and not read into memory", async () => {
+  let sentBytes = 0;
+  const endless = new ReadableStream({
+    start: (controller) => controller.enqueue(Buffer.from("age-encryption.org/v1\n-> X25519 ")),
+    pull(controller) {
+      sentBytes += 2 ** 18;
+      if (sentBytes > 2 ** 23) controller.close();
+      else controller.enqueue(Buffer.alloc(2 ** 18, "A"));
+    },
+  });
+  await expect(decrypterFor([await generateHybridIdentity()]).decrypt(endless)).rejects.toThrow("header is larger");
+  expect(sentBytes).toBeLessThan(2 ** 22);
 });
 
 test("reports a damaged backup before it reports a missing key", async () => {
