@@ -115,11 +115,13 @@ async function readEtcdData(source: EtcdSource): Promise<EtcdData> {
 
 async function surveyEtcdWal({ disk, folder }: EtcdSource): Promise<WalSurvey> {
   if (!(await walExists(disk, folder.wal))) {
+    const remedy = (await hasNoData(disk, folder))
+      ? "the database has no data, as after a failed attempt to join a cluster: empty the directory, and start again"
+      : `"etcdutl snapshot restore ${etcdDatabasePath(folder)} --skip-hash-check --data-dir NEW" creates a new ` +
+        "cluster from the database";
     throw cannotConvert(
       folder,
-      `its WAL is not in ${folder.wal}: mount the WAL's volume, or set --wal-dir as for etcd. If there is no WAL, ` +
-        `"etcdutl snapshot restore ${etcdDatabasePath(folder)} --skip-hash-check --data-dir NEW" creates a new ` +
-        "cluster from the database",
+      `its WAL is not in ${folder.wal}: mount the WAL's volume, or set --wal-dir as for etcd. If there is no WAL, ${remedy}`,
     );
   }
   const identity = await readLogIdentity(disk, folder.wal);
@@ -129,6 +131,12 @@ async function surveyEtcdWal({ disk, folder }: EtcdSource): Promise<WalSurvey> {
     `the WAL in ${folder.wal} belongs to the Kvorum member ${hexId(identity.selfId)}: set --data-dir to that ` +
       "member's directory, or --wal-dir to the WAL that etcd wrote with this one",
   );
+}
+
+/** etcd creates its database before it asks its peers for the cluster, and its WAL only afterwards. */
+async function hasNoData(disk: Disk, folder: DataFolder): Promise<boolean> {
+  const database = await readEtcdDatabase(disk, etcdDatabasePath(folder)).catch(() => undefined);
+  return database?.applied.index === 0 && !database.hasRecords && database.machine.membership.members.length === 0;
 }
 
 /**

@@ -1,7 +1,10 @@
+import { spawnSync } from "node:child_process";
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { etcdBinary } from "../../support/members/etcd-binaries.ts";
+import { freePorts } from "../../support/network/free-ports.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/members/refused-start.ts";
 import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
@@ -85,6 +88,20 @@ test("rejects a database of etcd that has no WAL with instructions, and leaves i
   expect(result.status).toBe(1);
   expect(result.last).toMatch(/written by etcd.*its WAL is not in.*snapshot restore/);
   expect(stableContents(folder)).toBe(before);
+});
+
+test("advises emptying the directory of an etcd that failed to join, and starts once it is empty", async () => {
+  const folder = tempFolder();
+  const [peer, absent] = (await freePorts(2)).map((port) => `http://127.0.0.1:${String(port)}`);
+  const urls = [`--listen-peer-urls=${peer}`, `--initial-advertise-peer-urls=${peer}`];
+  const joining = [...urls, `--initial-cluster=default=${peer},other=${absent}`, "--initial-cluster-state=existing"];
+  expect(spawnSync(etcdBinary("etcd"), [`--data-dir=${folder}`, ...ANY_PORTS, ...joining]).status).toBe(1);
+  const { status, last } = runUntilExit(folder, ...ANY_PORTS);
+  expect(status).toBe(1);
+  expect(last).toMatch(/has no data.*empty the directory/);
+  expect(last).not.toContain("restore");
+  rmSync(join(folder, "member"), { recursive: true });
+  await startKvorum(folder);
 });
 
 test("rejects the WAL of a running etcd, and leaves it unchanged", async () => {
