@@ -10,6 +10,7 @@ import { RandomOperations } from "../../support/clients/random-operations.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startEtcd, startKvorum, startServer } from "../../support/members/start-members.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
+import { filesEndingWith } from "../../support/storage/damaged-files.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /**
@@ -160,4 +161,24 @@ test("dump-log prints the same requests while an etcd or Kvorum member runs and 
     const stopped = kvorumTool("kvorum", "dump-log", dataDir);
     expect(stopped.bytes.subarray(0, running.bytes.length)).toEqual(running.bytes);
   }
+});
+
+// The manual sends the users of etcd-dump-logs here, because that tool begins at a `.snap` file.
+test("dump-log reads the WAL of a converted member, also after its first segment is gone", async () => {
+  const dataDir = tempFolder();
+  const etcd = await startEtcd(dataDir);
+  etcd.etcdctl("put", "by-etcd", "v");
+  await etcd.stop();
+  const member = await startKvorum(dataDir, "--snapshot-count=20");
+  const segments = () => filesEndingWith(dataDir, ".wal");
+  const expectDumped = async (key: string) => {
+    await member.client.put(key, "v");
+    const { stdout } = kvorumTool("kvorum", "dump-log", dataDir, "--format", "text");
+    expect(stdout.includes(`"key":"${key}"`)).toBe(true);
+  };
+  await expectDumped("converted");
+  const [first] = segments();
+  while (segments().length < 2 && segments().includes(first)) await member.client.put("large", "v".repeat(500_000));
+  while (segments().includes(first)) await member.client.put("small", "v");
+  await expectDumped("released");
 });
