@@ -54,7 +54,7 @@ export interface Compatibility {
 /** The compatibility modes, keyed by the value of --compatibility. */
 export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
   "3.6": {
-    version: "3.6.16",
+    version: "3.6.18",
     release: { major: 3, minor: 6 },
     txnPutReportsMissing: "key",
     authStatusNeedsRoot: true,
@@ -75,7 +75,7 @@ export const COMPATIBILITIES: Readonly<Record<"3.6" | "3.7", Compatibility>> = {
     hasOlderRpcAttributes: true,
   },
   "3.7": {
-    version: "3.7.4",
+    version: "3.7.5",
     release: { major: 3, minor: 7 },
     txnPutReportsMissing: "lease",
     authStatusNeedsRoot: false,

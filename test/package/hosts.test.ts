@@ -103,6 +103,6 @@ test.each(HOSTS)("the proxies, etcdutl and a backup Job work with %s", { timeout
     await proxy.logged(ready);
     const client = new EtcdClient(`http://${address}`);
     onTestFinished(() => client.close());
-    expect((await client.status()).version).toBe("3.6.16");
+    expect((await client.status()).version).toBe("3.6.18");
   }
 });

@@ -9,7 +9,7 @@ import { standInPrograms } from "../support/processes/stand-in-programs.ts";
 /** Runs the script with a cosign that cannot sign in one repository, and returns the tags that it pushed. */
 function publish(unsignable: string): { readonly status: number | null; readonly tags: readonly string[] } {
   const cwd = tempFolder();
-  for (const name of ["kvorum-1.0.0.oci.tar", "etcd-3.6.16-kvorum.1.0.0.oci.tar", "kvorum-1.0.0.tgz", "pushes"])
+  for (const name of ["kvorum-1.0.0.oci.tar", "etcd-3.6.18-kvorum.1.0.0.oci.tar", "kvorum-1.0.0.tgz", "pushes"])
     writeFileSync(join(cwd, name), "");
   writeFileSync(join(cwd, "SHA256SUMS"), execFileSync("sha256sum", ["kvorum-1.0.0.tgz"], { cwd }));
   const PATH = standInPrograms({
@@ -25,7 +25,7 @@ function publish(unsignable: string): { readonly status: number | null; readonly
 test("the images and the chart get their tags if all can be signed", () => {
   expect(publish("none")).toEqual({
     status: 0,
-    tags: ["registry/image:1.0.0", "registry/charts/kvorum:1.0.0", "registry/image/etcd:3.6.16-kvorum.1.0.0"],
+    tags: ["registry/image:1.0.0", "registry/charts/kvorum:1.0.0", "registry/image/etcd:3.6.18-kvorum.1.0.0"],
   });
 });
 

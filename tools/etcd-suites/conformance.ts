@@ -23,7 +23,7 @@ import { parseSuiteOutcomes, type SuiteOutcomes } from "./suite-outcomes.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
- * `npm run verify -- conformance`: runs etcd's own black-box suites (3.6.16 and 3.7.4) against dist/bin/etcd. Three
+ * `npm run verify -- conformance`: runs etcd's own black-box suites against dist/bin/etcd. Three
  * files in test/conformance control a run:
  *
  * - etcd-SUITE.txt lists the cases that must pass. The run fails if one of them fails or is missing.

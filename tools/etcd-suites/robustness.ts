@@ -6,7 +6,7 @@ import { parseNumber, suiteCommand } from "../../test/support/harness/suite-comm
 import { Verdicts } from "../../test/support/harness/verdicts.ts";
 import { serverBinary } from "../../test/support/members/server-binary.ts";
 import { cacheFolder } from "../cache-folder.ts";
-import { etcdBinaries } from "../programs/etcd-binaries.ts";
+import { ETCD, etcdBinaries } from "../programs/etcd-binaries.ts";
 import { repositoryRoot } from "../repository-root.ts";
 import { writeAsEtcd36 } from "./suite-server.ts";
 
@@ -57,7 +57,7 @@ function run(): void {
     const logFile = join(folder, `run-${String(++runs)}.log`);
     spawnSync(join(repositoryRoot, "tools/etcd-suites/run-robustness.sh"), [folder, rounds, tests], {
       stdio: "inherit",
-      env: { ...process.env, WORK: workFolder, LOG: logFile, ROBUSTNESS_DUMP_CMD: dump },
+      env: { ...process.env, VERSION: ETCD, WORK: workFolder, LOG: logFile, ROBUSTNESS_DUMP_CMD: dump },
     });
     return parseScenarios(logFile);
   };

@@ -22,7 +22,7 @@ spec:
   restartPolicy: OnFailure
   containers:
     - name: etcdctl
-      image: quay.io/coreos/etcd:v3.6.16
+      image: quay.io/coreos/etcd:v3.6.18
       command: [etcdctl, endpoint, health]
       env:
         - name: ETCDCTL_ENDPOINTS

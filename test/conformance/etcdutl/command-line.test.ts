@@ -72,7 +72,7 @@ test.each([
 });
 
 test("the version output begins with the same lines as etcd's", () => {
-  const expectedPrefix = runEtcdTool("version").stdout.replace(ETCD.slice(1), "3.7.4").replace("3.6", "3.7");
+  const expectedPrefix = runEtcdTool("version").stdout.replace(ETCD.slice(1), "3.7.5").replace("3.6", "3.7");
   expect(runKvorumTool("version").stdout.startsWith(expectedPrefix)).toBe(true);
 });
 

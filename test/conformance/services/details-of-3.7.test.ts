@@ -119,6 +119,6 @@ test.each(["etcd-3.7", "source-3.7"])(
 
 test.each(["etcd-3.7", "source-3.7"])("%s prints its version in the line that Kubernetes' scripts parse", (server) => {
   const [program, ...args] = serverBinary(server).command;
-  const version = server === "etcd-3.7" ? NEWER_ETCD.slice(1) : "3.7.4";
+  const version = server === "etcd-3.7" ? NEWER_ETCD.slice(1) : "3.7.5";
   expect(run(program, [...args, "--version"]).split("\n")[0]).toBe(`etcd Version: ${version}`);
 });

@@ -53,7 +53,7 @@ const CASE_BY_DIFFERENCE: Readonly<Record<FlagRow, Case>> = {
 
 test.each<Case>([
   ...Object.values(CASE_BY_DIFFERENCE),
-  ["--version", { version: "3.6.16" }, { version: "3.7.4" }],
+  ["--version", { version: "3.6.18" }, { version: "3.7.5" }],
   [
     "--name=default",
     { config: { featureGates: { FastLeaseKeepAlive: false } } },
@@ -130,9 +130,9 @@ test("in 3.7, a feature gate overrides only its own experimental flag", () => {
 });
 
 test.each([
-  [[], {}, "3.7.4"],
-  [["--compatibility=3.6"], {}, "3.6.16"],
-  [[], { ETCD_COMPATIBILITY: "3.6" }, "3.6.16"],
+  [[], {}, "3.7.5"],
+  [["--compatibility=3.6"], {}, "3.6.18"],
+  [[], { ETCD_COMPATIBILITY: "3.6" }, "3.6.18"],
 ])("with a configuration file, the flags %j and the environment %j select version %s", (flags, env, version) => {
   const loaded = loadConfig({ args: ["--config-file=f", ...flags], env, readFile: () => "name: a" });
   expect(loaded).toMatchObject({ config: { compatibility: { version } } });
