@@ -25,7 +25,12 @@ export function dataBytesMax(): number {
   return softLimit("data size") ?? Infinity;
 }
 
-function softLimit(name: "open files" | "processes" | "data size"): number | undefined {
+/** Returns the limit on all mappings. */
+export function addressSpaceMax(): number {
+  return softLimit("address space") ?? Infinity;
+}
+
+function softLimit(name: "open files" | "processes" | "data size" | "address space"): number | undefined {
   try {
     const text = new RegExp(`^Max ${name} +(\\S+)`, "m").exec(readFileSync("/proc/self/limits", "utf8"))?.[1];
     return text === "unlimited" ? Infinity : Number(text) || undefined;

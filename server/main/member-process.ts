@@ -1,6 +1,7 @@
 import { registerBugMetrics } from "../api/telemetry/bug-metrics.ts";
 import { registerNodeMetrics } from "../api/telemetry/node-metrics.ts";
 import type { Config } from "../config/config.ts";
+import { registerKernelMetrics } from "../host/kernel-metrics.ts";
 import { nodeClock } from "../host/node-clock.ts";
 import type { Node } from "../node/node.ts";
 import { PprofEndpoints } from "../observability/pprof-endpoints.ts";
@@ -53,6 +54,7 @@ export async function openMemberProcess(
   requireThreads(config.ioThreads);
   loadWorkers();
   const metrics = prometheusMetrics();
+  registerKernelMetrics(metrics);
   registerBugMetrics(guard, metrics);
   const clientPort = new ClientPort(config, logger, guard);
   const { clientServer, peer } = await setUpTls(config, logger);

@@ -7,6 +7,7 @@ import { PprofEndpoints } from "../../observability/pprof-endpoints.ts";
 import { prometheusMetrics, type ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
 import { standardErrorLogger } from "../io/standard-log.ts";
 import { GrpcServer } from "../../grpc/grpc-server.ts";
+import { registerKernelMetrics } from "../../host/kernel-metrics.ts";
 import { notifyReady } from "../../host/notify-ready.ts";
 import type { ClientGuard } from "../../ports/client-guard.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -54,6 +55,7 @@ async function start(flags: FlagValues): Promise<void> {
   const tls = loadUpstreamTls(flags, logger);
   const upstream = await createUpstream(flags, tls, logger);
   const metrics = prometheusMetrics();
+  registerKernelMetrics(metrics);
   observeEventLoopDelay(metrics);
   registerBugMetrics(guard, metrics);
   const proxy = await createProxy(flags, upstream, { logger, metrics });

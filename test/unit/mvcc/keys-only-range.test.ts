@@ -81,7 +81,7 @@ test("a list whose keys change during each of its fetches makes no more than two
     member.put(`key/${writes++}`, "new");
     member.flush();
     if (Array.isArray(step.value)) fetches++;
-    step = read.next(Array.isArray(step.value) ? step.value.map((revision) => member.fetch(revision)) : undefined);
+    step = read.next(Array.isArray(step.value) ? step.value.map((each) => member.fetch(each)) : undefined);
   }
   expect(Buffer.from(step.value.takeEncoded()).toString("hex")).toBe(expected);
   expect(fetches).toBe(2);
