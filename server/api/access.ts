@@ -173,7 +173,7 @@ export class Access {
     const resolved = await this.#resolveToken(token);
     const caller = this.#isLoginIntact(call) ? this.#currentCaller(call) : resolved;
     if (caller) {
-      // Only the checks of keys compare revisions, so a revoked signed token would otherwise still serve an administrator.
+      // Only the checks of keys compare revisions, so an old signed token would still serve an administrator.
       if (!this.#options.node.machine.auth.hasKeptPasswordSince(caller.username, caller.revision))
         throw new DomainError("auth-old-revision");
       this.rememberCaller(call, caller);
@@ -188,7 +188,7 @@ export class Access {
 
   /**
    * Returns the user with which a long call began, for a check against the current permissions. If auth was disabled at
-   * that time, only a certificate can name the user. Fails with `invalid-auth-token` if its token's password has changed.
+   * that time, only a certificate can name the user. Fails with `invalid-auth-token` after a change of password.
    */
   #currentCaller(call: CallContext): Caller {
     const { auth } = this.#options.node.machine;

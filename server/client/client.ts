@@ -51,7 +51,7 @@ export interface ClientOptions {
   readonly tls?: ClientTls | ClientTlsFiles;
   /** Accepts `http://` endpoints beside `tls`, for a cluster in which only some members have TLS. */
   readonly allowsPlaintext?: boolean;
-  /** The user to authenticate as. The client reads it anew and logs in whenever the server rejects its token. */
+  /** The user to authenticate as. Whenever the server rejects its token, the client reads it again and logs in. */
   readonly user?: UserLogin;
   /** The pings that detect dead connections. Defaults to one ping every 10 seconds, with a timeout of 5 seconds. */
   readonly keepalive?: Keepalive;
