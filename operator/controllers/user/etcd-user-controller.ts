@@ -290,8 +290,8 @@ const DRIFT_DESCRIPTIONS = {
 
 /**
  * Returns the cache key for a successful check that the user in etcd matches its spec. The key changes with the spec, its
- * limit or the password. It also changes after an in-place restore, which replaces the cluster's users, with the site's role, and
- * with the users that a standby receives.
+ * limit or the password. It also changes after an in-place restore, which replaces the cluster's users, with the site's
+ * role, and with the users that a standby receives.
  */
 function verificationKey(
   dependencies: ControllerDependencies,

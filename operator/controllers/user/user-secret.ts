@@ -4,7 +4,7 @@ import { secretCertificate, isIssuedBy, secretText, secretTrustedCAs } from "../
 import { newPassword } from "../../etcd/password.ts";
 import { keyOf } from "../../kube/object-key.ts";
 import type { UserObservation } from "../../plan/user/user-step.ts";
-import type { DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
+import { certificateSubject, type DesiredCertificate } from "../../resources/tls/cluster-certificates.ts";
 import { userCertificate } from "../../resources/tls/user-certificate.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
@@ -19,7 +19,11 @@ type Caches = Pick<ControllerDependencies, "informers" | "clock">;
 /** Returns the state of an EtcdUser's Secret. */
 export function userSecretState(dependencies: Caches, user: EtcdUser, cluster: EtcdCluster): UserObservation["secret"] {
   if (isSecretCurrent(dependencies, user, cluster)) return "Current";
-  return isSecretIssued(dependencies, user, cluster) ? "Outdated" : "Unissued";
+  // An orphaned Secret may be that of another user, and a certificate for this one is then a new credential.
+  const subject = secretCertificate(dependencies.informers.secrets.get(keyOf(user))?.data)?.subject;
+  const isRenamed =
+    subject !== undefined && subject !== certificateSubject(desiredCertificate(dependencies, user, cluster));
+  return !isRenamed && isSecretIssued(dependencies, user, cluster) ? "Outdated" : "Unissued";
 }
 
 /**

@@ -161,7 +161,8 @@ function accountStep(observation: UserObservation): UserStep | undefined {
   const wasReady = wasReconciled(user);
   if ("problem" in account) {
     // A failover shows the last comparison, which a standby without its primary cannot repeat.
-    const wasChecked = wasReady || hasReason(user, "DiffersFromPrimary", "Stale", "NotAllowed");
+    const keepsSecret = observation.secret !== "Unissued" && hasReason(user, "NotAllowed");
+    const wasChecked = wasReady || keepsSecret || hasReason(user, "DiffersFromPrimary", "Stale");
     // Signing a certificate needs no member, and a cluster may be hibernated for longer than a certificate is valid.
     if (!wasChecked) return wait("ClusterUnavailable", account.problem);
     return (isUserRecorded(user, cluster) ? secretStep(observation) : undefined) ?? { kind: "Requeue" };

@@ -102,6 +102,20 @@ test.each([
   expect([userReason(), hasSecret()]).toEqual(["UserReady", true]);
 });
 
+test("an orphaned Secret is not reissued for a name that opens a peer port", async () => {
+  requestTakeover(peerCA, "etcd");
+  patchSpec({ auth: { enabled: false } });
+  simulation.objects.create("users", etcdUser());
+  await waitForPhase("Holding");
+  await simulation.runUntil("the user has its Secret", () => simulation.objects.find("secrets", "shop") !== undefined);
+  simulation.objects.delete("users", "shop");
+  simulation.objects.patch("secrets", "shop", { metadata: { ownerReferences: null } });
+  await simulation.runUntil("the user is gone", () => !simulation.objects.find("users", "shop"));
+  simulation.objects.create("users", etcdUser({ name: "etcd" }));
+  await simulation.settle();
+  expect(secretCertificate(secret("shop")).subject).toBe("CN=shop");
+});
+
 test("a wrong CA is refused before any certificate is issued, so correcting it starts no rotation", async () => {
   requestTakeover(clientCA);
   await waitUntilBlocked();
