@@ -1,6 +1,14 @@
 import { archive, backup, descent, restored } from "./kinds/backups.ts";
 import { converted, halfConvertedToEtcd, halfConvertedToKvorum } from "./kinds/conversions.ts";
-import { crashed, formerStandby, podVolume, savedIndex, separateWal, stopped } from "./kinds/data-dirs.ts";
+import {
+  crashed,
+  crashedInLargeEntry,
+  formerStandby,
+  podVolume,
+  savedIndex,
+  separateWal,
+  stopped,
+} from "./kinds/data-dirs.ts";
 import { tableFinding, valueFinding } from "./kinds/findings.ts";
 import { claims, customResources } from "./kinds/kubernetes-objects.ts";
 import { policy } from "./kinds/policy.ts";
@@ -15,6 +23,7 @@ export const SAMPLE_KINDS: Readonly<Record<string, SampleKind>> = {
   stopped,
   "stopped-without-value-files": { check: stopped.check },
   crashed,
+  "crashed-in-large-entry": crashedInLargeEntry,
   "separate-wal": separateWal,
   "former-standby": formerStandby,
   "saved-index": savedIndex,

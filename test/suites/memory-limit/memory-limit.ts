@@ -1,12 +1,12 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { status, type ServiceError } from "@grpc/grpc-js";
 import { seriesValue } from "../../../operator/types/metrics-text.ts";
 import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import { formatOf } from "../../support/members/large-entry.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { parseNumber, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";
@@ -59,7 +59,7 @@ async function recoverFromNoSpace(member: ClusterMember): Promise<void> {
 
   const deletion = member.client.call(KV.method.deleteRange, { ...ALL_KEYS, key: numberedKey(1) }, TIMEOUT_MS);
   deletion.catch(() => undefined);
-  await waitUntil("the deletion has begun", () => isWritingPieces(member) || undefined);
+  await waitUntil("the deletion has begun", () => formatOf(member).includes("unfinished") || undefined);
   await restart(member);
   const { count } = await member.client.range({ ...ALL_KEYS, countOnly: true }, TIMEOUT_MS);
   verdicts.check(count === 1n, `after a crash, the member finishes the deletion of all keys but ${count}`);
@@ -184,10 +184,6 @@ async function putKeys({ client }: ClusterMember, nextKey: () => Uint8Array, lea
     request: { case: "requestPut" as const, value: { key: nextKey(), value: VALUE, lease } },
   }));
   await client.call(KV.method.txn, { success }, TIMEOUT_MS);
-}
-
-function isWritingPieces({ dataDir }: ClusterMember): boolean {
-  return readFileSync(join(dataDir, "member/format"), "utf8").includes("unfinished");
 }
 
 async function compactAndDisarm({ client }: ClusterMember): Promise<void> {

@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { expect } from "vitest";
 import { must } from "../../../../server/base/assert.ts";
 import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
@@ -10,8 +11,11 @@ import { Membership } from "../../../../server/proto/gen/kvorum_membership_pb.js
 import { Cluster as ClusterService, KV, Maintenance } from "../../../../server/proto/gen/rpc_pb.js";
 import { bytes } from "../../../support/clients/etcd-client.ts";
 import type { ClusterMember } from "../../../support/members/cluster.ts";
+import { describeLargeValues, killWithinRewrite, putLargeValues } from "../../../support/members/large-entry.ts";
+import { startServer } from "../../../support/members/start-members.ts";
 import { ManualOperator } from "../../../support/operator/manual-operator.ts";
 import { Pod } from "../../../support/operator/pod.ts";
+import { reportedMemoryLimit } from "../../../support/processes/reported-memory-limit.ts";
 import { CURRENT_LAYOUT, layoutOf } from "../data-layout.ts";
 import { bootstrapPod, CLUSTER_UID, killAtEnd, podCluster, runBuilt, startBuiltMember } from "../members.ts";
 import { readContents, SAMPLE_FLAGS, writeSample } from "../sample-data.ts";
@@ -29,6 +33,25 @@ export const stopped: SampleKind = {
 export const crashed: SampleKind = {
   write: async (root) => readAndEnd(await startWithSample(root, HERE), "kill"),
   check: (root, contents) => expectOpens(root, HERE, contents),
+};
+
+const LARGE_VALUES = 40;
+
+/** The data directory of a member that was killed while it applied an entry with large changes. */
+export const crashedInLargeEntry: SampleKind = {
+  async write(root) {
+    const member = await startServer(
+      [...reportedMemoryLimit(256), join(root, "dist/bin/etcd")],
+      join(HERE, "data"),
+      [],
+    );
+    await putLargeValues(member, LARGE_VALUES);
+    await killWithinRewrite(member, LARGE_VALUES);
+    return [LARGE_VALUES, true, 2];
+  },
+  async check(root, expected) {
+    expect(await describeLargeValues(await startBuiltMember(root, HERE))).toEqual(expected);
+  },
 };
 
 export const separateWal: SampleKind = {
