@@ -277,7 +277,7 @@ export class WatchStream {
    * then logs in and creates each watcher again.
    */
   #endForResume(queueState: WatcherQueueState, error: DomainError): void {
-    if (queueState.queuedEvents > 0) {
+    if (queueState.queuedBytes > 0) {
       this.#queue.dropEvents(queueState);
       this.#endWatcher(queueState);
     }

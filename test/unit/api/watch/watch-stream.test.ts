@@ -435,3 +435,14 @@ test("a watcher whose revision is compacted between two fragments ends before an
   ]);
   expect(sinks[1].isReady()).toBe(true);
 });
+
+test("a revision that waits in the store is not read for a watcher whose password has changed", async () => {
+  const { stream, permissions, sinks, sent, read } = watchedStream({ watchers: 1 });
+  const nextPart = vi.fn();
+  sinks[0].deliverStored({ isDone: false, nextPart }, 2, 2);
+  Object.assign(permissions, { revision: 7, findRevocation: () => new DomainError("password-changed") });
+  read();
+  await expect(stream.closed).rejects.toMatchObject({ fault: "password-changed" });
+  expect([nextPart.mock.calls, sent.filter(({ created }) => !created)]).toEqual([[], []]);
+  stream.close();
+});
