@@ -1,17 +1,11 @@
 import { create } from "@bufbuild/protobuf";
-import type { RequestKeyRange } from "../../auth/permission-ranges.ts";
 import { Fifo } from "../../base/fifo.ts";
 import type { Revision } from "../../base/ids.ts";
 import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
 import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
 import type { Node } from "../../node/node.ts";
 import type { Event } from "../../proto/gen/kv_pb.js";
-import {
-  WatchResponseSchema,
-  type ResponseHeader,
-  type WatchCreateRequest,
-  type WatchResponse,
-} from "../../proto/gen/rpc_pb.js";
+import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "../../proto/gen/rpc_pb.js";
 import type { StoredRevision } from "../../replica/store/stored-revision.ts";
 import { EventRun, MAX_MERGED_REVISIONS } from "./event-run.ts";
 import { headerOf } from "../header.ts";
@@ -19,13 +13,8 @@ import { HistoryHold } from "./history-hold.ts";
 import { WatchBacklog } from "./watch-backlog.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { WatchBatcher } from "./watch-batcher.ts";
-import {
-  MAX_MERGED_BYTES,
-  WatchSender,
-  type MissingValue,
-  type WatchResponseOptions,
-  type WatchSenderOptions,
-} from "./watch-sender.ts";
+import { MAX_MERGED_BYTES, WatchSender, type MissingValue, type WatchSenderOptions } from "./watch-sender.ts";
+import { emptyHistoryBatch, type QueuedEvents, type WatcherQueueState } from "./watcher-queue-state.ts";
 
 /**
  * The size at which the queue is full, which happens if the client does not read. The stream's watchers then stop
@@ -41,18 +30,6 @@ const MAX_DELAYED_BYTES = MAX_QUEUED_BYTES / 4;
 /** The watch ID in responses that belong to no watcher. */
 export const NO_WATCH = -1n;
 
-/** A queued response with events. */
-interface QueuedEvents {
-  readonly queueState: WatcherQueueState;
-  run: EventRun;
-  /** Set if the watcher wants previous values. */
-  readonly history: HistoryHold | undefined;
-  /** The number of control responses that had been queued before this response. */
-  readonly controlResponsesBefore: number;
-  /** Set if the events are read when they are sent. The run is then empty. */
-  readonly stored?: StoredRevision;
-}
-
 type QueueItem =
   | QueuedEvents
   | {
@@ -61,62 +38,6 @@ type QueueItem =
       readonly stored?: undefined;
       readonly response: WatchResponse;
     };
-
-/** Events from several revisions of history that will be sent as one response. */
-interface HistoryBatch {
-  readonly events: Event[];
-  bytes: number;
-  revisions: number;
-  headerRevision: Revision;
-}
-
-/** The queue's state for one watcher: its response options and its queued responses. */
-export interface WatcherQueueState extends WatchResponseOptions {
-  readonly id: bigint;
-  readonly keys: RequestKeyRange;
-  /** The auth revision at which the user was last found to be permitted to read the keys. */
-  permittedAt: number;
-  readonly wantsPrevKv: boolean;
-  /** The size of this watcher's queued responses. */
-  queuedBytes: number;
-  queuedEvents: number;
-  /** The number of progress responses that had been queued before this watcher's oldest queued event. */
-  progressResponsesBefore: number;
-  /** The time of this watcher's last response. */
-  lastResponseMs: number;
-  /** If true, this watcher's queued responses are dropped instead of sent. */
-  isCancelled: boolean;
-  /** This watcher's last queued response. New events are merged into it if possible. */
-  lastQueued: QueuedEvents | undefined;
-  /**
-   * The events collected so far by the current history scan, in which the watcher catches up on past revisions.
-   * Undefined outside a scan.
-   */
-  historyBatch: HistoryBatch | undefined;
-}
-
-export function createWatcherQueueState(
-  id: bigint,
-  { prevKv, fragment, startRevision }: WatchCreateRequest,
-  keys: RequestKeyRange,
-  currentRevision: Revision,
-): WatcherQueueState {
-  return {
-    id,
-    keys,
-    permittedAt: 0,
-    wantsPrevKv: prevKv,
-    wantsFragments: fragment,
-    pastStartRevision: startRevision <= currentRevision ? Number(startRevision) : 0,
-    queuedBytes: 0,
-    queuedEvents: 0,
-    progressResponsesBefore: 0,
-    lastResponseMs: Number.NEGATIVE_INFINITY,
-    isCancelled: false,
-    lastQueued: undefined,
-    historyBatch: undefined,
-  };
-}
 
 export interface WatchQueueOptions extends WatchSenderOptions {
   readonly onBug: (error: Error) => void;
@@ -496,8 +417,4 @@ export class WatchQueue {
 
 function isProgress({ created, canceled }: WatchResponse): boolean {
   return !created && !canceled;
-}
-
-function emptyHistoryBatch(): HistoryBatch {
-  return { events: [], bytes: 0, revisions: 0, headerRevision: 0 };
 }

@@ -20,7 +20,8 @@ import { Watcher, type WatcherOwner } from "./watcher.ts";
 import type { WatchLimits } from "./watch-limits.ts";
 import type { WatchPace } from "./watch-pace.ts";
 import { watchRefusalReason, watchStartKey, type WatchPermissions } from "./watch-permissions.ts";
-import { NO_WATCH, WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
+import { NO_WATCH, WatchQueue } from "./watch-queue.ts";
+import type { WatcherQueueState } from "./watcher-queue-state.ts";
 
 /**
  * The progress interval is extended by up to ten percent, so that streams do not all send notifications at the same

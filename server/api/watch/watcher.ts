@@ -7,7 +7,8 @@ import type { StoredRevision } from "../../replica/store/stored-revision.ts";
 import type { WatchSink } from "../../replica/store/watch-sink.ts";
 import type { WatchHandle } from "../../replica/store/watchers.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
-import { createWatcherQueueState, type WatchQueue, type WatcherQueueState } from "./watch-queue.ts";
+import type { WatchQueue } from "./watch-queue.ts";
+import { createWatcherQueueState, type WatcherQueueState } from "./watcher-queue-state.ts";
 
 /** The callbacks through which a watcher notifies its stream. */
 export interface WatcherOwner {
