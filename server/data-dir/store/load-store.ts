@@ -4,7 +4,6 @@ import type { StateMachine } from "../../apply/state-machine.ts";
 import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../backend/buckets.ts";
 import { decodeRevision, firstRowKey } from "../../backend/revision.ts";
 import { must } from "../../base/assert.ts";
-import type { Revision } from "../../base/ids.ts";
 import { runToCompletion, type Slices } from "../../base/slices.ts";
 import { forEachRow } from "../../backend/read-ahead.ts";
 import { discardUnfinishedRevision } from "./discard-unfinished-revision.ts";
