@@ -72,7 +72,9 @@ async function testCluster({ current, other }: Pairing, others: number): Promise
     try {
       for (let round = 0; round < values.rounds; round++) await deposeEachSide(cluster, machines.network, writes);
       console.log(`with ${tokens} tokens`);
-      await deposeWithAuthentication(cluster, machines.network, writes);
+      // etcd fails a login when its leader changes, and the Go client then ends its watches.
+      const goEndpoints = cluster.endpoints.slice(other.isKvorum ? 0 : others);
+      await deposeWithAuthentication(cluster, machines.network, writes, goEndpoints);
     } finally {
       verifyNoExit(cluster.members);
     }
@@ -88,12 +90,13 @@ async function deposeWithAuthentication(
   cluster: Cluster,
   network: RoutedNetwork,
   writes: SingleAttemptWrites,
+  goEndpoints: readonly string[],
 ): Promise<void> {
   const { members, endpoints } = cluster;
   await enableAuthentication(members);
   using sessions = await OpenSessions.open({
     endpoints,
-    goEndpoints: endpoints,
+    goEndpoints,
     user: ROOT_LOGIN,
     prefix: WRITE_PREFIX,
   });
