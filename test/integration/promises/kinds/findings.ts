@@ -5,6 +5,7 @@ import { must } from "../../../../server/base/assert.ts";
 import type { ClusterMember } from "../../../support/members/cluster.ts";
 import { filesEndingWith, findText, flipBit } from "../../../support/storage/damaged-files.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
+import { CURRENT_LAYOUT, layoutOf } from "../data-layout.ts";
 import { startBuiltMember } from "../members.ts";
 import { HERE, type SampleKind } from "../sample.ts";
 
@@ -23,7 +24,9 @@ export const valueFinding: SampleKind = {
 export const tableFinding: SampleKind = {
   write: (root) => saveFinding(root, ".ldb", `small value ${"y".repeat(48)}`),
   async check(root, found) {
-    expect(filesEndingWith("data", "damaged-rows.json")).toHaveLength(1);
+    // Rows with checksums need no list of the damaged ones.
+    const hasChecksums = layoutOf({ dataDir: "data" }).format === CURRENT_LAYOUT.format;
+    expect(filesEndingWith("data", "damaged-rows.json")).toHaveLength(hasChecksums ? 0 : 1);
     const member = await startBuiltMember(root, HERE);
     expect(await finding(member)).toEqual(found);
     expect(filesEndingWith("data", "damaged-rows.json")).toEqual([]);
