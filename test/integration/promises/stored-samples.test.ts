@@ -42,3 +42,9 @@ test.each([
 test("every kind has a stored sample", () => {
   expect(new Set(storedSamples().map(({ kind }) => kind))).toEqual(new Set(Object.keys(SAMPLE_KINDS)));
 });
+
+test("the sample of a crash within a large entry has an unfinished revision", () => {
+  enterTempFolder();
+  unpackSample({ commit: "f11897c1", kind: "crashed-in-large-entry" });
+  expect(readFileSync("data/member/format", "utf8")).toBe("5 unfinished\n");
+});
