@@ -84,15 +84,15 @@ function declaredUsers(dependencies: ControllerDependencies, cluster: EtcdCluste
     const { desired, limit, isReserved, conflictingUser } = observeUser(dependencies, user, cluster);
     if (user.metadata.deletionTimestamp !== undefined || isReserved || conflictingUser !== undefined) continue;
     const stale = fromStandby(user, cluster, passwordDigest(dependencies, user) ?? NO_PASSWORD);
-    // This EtcdUser has never been allowed anything.
-    if (limit === "Held" && stale?.generation === undefined) continue;
+    const isHeld = limit === "Held" && stale?.generation === undefined;
     const hasPassword = user.spec.login === "Password";
     const setsPassword = hasPassword && stale?.password === undefined;
     declared.set(userName(user), {
       role: userRole(user.metadata.name),
       isRecorded: isUserRecorded(user, cluster),
       hasPassword,
-      desired: stale?.generation === undefined ? withinLimit(desired, limit) : undefined,
+      isHeld,
+      desired: stale?.generation === undefined ? withinLimit(desired, isHeld ? undefined : limit) : undefined,
       // Without a Secret, no password is right.
       password: setsPassword ? storedPassword(dependencies, user) || newPassword() : undefined,
     });

@@ -7,6 +7,8 @@ export interface DeclaredUser {
   /** Whether its status records that it manages the user. */
   readonly isRecorded: boolean;
   readonly hasPassword: boolean;
+  /** Whether it has never been allowed to grant anything. Its spec then only takes rights away. */
+  readonly isHeld?: boolean;
   readonly desired: DesiredAccount | undefined;
   readonly password: string | undefined;
 }
@@ -50,10 +52,12 @@ export function userCorrections(users: RestoredUsers): readonly UserCorrection[]
 }
 
 function correctUser(user: string, users: RestoredUsers): UserCorrection | undefined {
-  const declared = users.declared.get(user);
-  const limit = users.limits?.get(user);
+  const found = users.declared.get(user);
+  const declared = found?.isHeld ? undefined : found;
   const roles = users.stored.get(user) ?? [];
   const role = roles.find((name) => name.startsWith(USER_ROLE_PREFIX));
+  const held = found?.isHeld && found.role === role ? { account: found.desired, password: found.password } : undefined;
+  const limit = users.limits ? users.limits.get(user) : held;
   const password = declared?.password ?? limit?.password;
   if (declared?.desired && (declared.isRecorded || role !== undefined)) {
     const { desired: account, hasPassword } = declared;

@@ -117,15 +117,18 @@ test("a waiting EtcdUser does not bring a deleted user back with a restore in pl
   expect(state()).toBe("NotAllowed: no user");
 });
 
-test("in a new cluster, the user keeps the rights that it has in the backup", async () => {
-  await storeUser(prefixes("/a"));
+test.each([
+  [["/a", "/b"], "UserReady: /a /b"],
+  [["/a", "/c"], "NotAllowed: /a"],
+])("in a new cluster, the user keeps the rights of the backup that the spec %j still has", async (names, expected) => {
+  await storeUser(prefixes("/a", "/b"));
   await backUp();
   simulation.objects.patch("clusters", "x", { spec: { deletionPolicy: "Delete" } });
   for (const [kind, name] of Object.entries({ users: "shop", clusters: "x" })) {
     simulation.objects.delete(kind, name);
     await simulation.runUntil("it is gone", () => !simulation.objects.find(kind, name));
   }
-  simulation.objects.create("users", etcdUser({ name: NAME, ...prefixes("/a") }));
+  simulation.objects.create("users", etcdUser({ name: NAME, ...prefixes(...names) }));
   await restore({ clusterName: "x", template: { replicas: 1 } });
-  expect(state()).toBe("UserReady: /a");
+  expect(state()).toBe(expected);
 });
