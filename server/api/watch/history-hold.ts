@@ -16,7 +16,8 @@ const newestHolds = new WeakMap<Node, HistoryHold>();
  */
 export class HistoryHold {
   readonly #node: Node;
-  readonly #mvcc: Mvcc;
+  /** The state that the hold protects, until it ends. */
+  #mvcc: Mvcc | undefined;
   /** Any compaction beyond this revision waits for the hold. */
   readonly #compactRevision: Revision;
   readonly #pin: HeldReads;
@@ -25,18 +26,26 @@ export class HistoryHold {
   #responses = 0;
   #reads = 0;
 
-  /** Returns the hold for a response that is being queued. Call `release` once for that response. */
-  static take(node: Node): HistoryHold {
+  /**
+   * Returns the hold for a response that is being queued. Call `release` once for that response. `earlier` is a hold from
+   * when its events were applied, which is used for as long as it lasts.
+   */
+  static take(node: Node, earlier?: HistoryHold): HistoryHold {
+    const hold = earlier && earlier.#isIntact ? earlier : HistoryHold.#current(node);
+    hold.#responses++;
+    return hold;
+  }
+
+  static #current(node: Node): HistoryHold {
     let hold = newestHolds.get(node);
     if (!hold || !hold.#takesResponses) newestHolds.set(node, (hold = new HistoryHold(node)));
-    hold.#responses++;
     return hold;
   }
 
   private constructor(node: Node) {
     this.#node = node;
     this.#mvcc = node.machine.mvcc;
-    this.#compactRevision = this.#mvcc.compactRevision;
+    this.#compactRevision = node.machine.mvcc.compactRevision;
     this.#pin = node.holdReads();
     this.#timer = node.clock.every(PERIOD_MS, () => {
       if (this.#state === "open") this.#state = "closed";
@@ -64,16 +73,17 @@ export class HistoryHold {
   }
 
   get #isIntact(): boolean {
-    return this.#state !== "ended" && this.#mvcc === this.#node.machine.mvcc;
+    return this.#mvcc === this.#node.machine.mvcc;
   }
 
   /** A compaction that waits for this hold must not wait for later responses too. */
   get #takesResponses(): boolean {
-    return this.#state === "open" && this.#isIntact && this.#compactRevision === this.#mvcc.compactRevision;
+    return this.#state === "open" && this.#isIntact && this.#compactRevision === this.#mvcc?.compactRevision;
   }
 
   #end(): void {
     this.#state = "ended";
+    this.#mvcc = undefined;
     this.#timer.cancel();
     if (newestHolds.get(this.#node) === this) newestHolds.delete(this.#node);
     if (this.#reads === 0) this.#pin.release();

@@ -170,10 +170,15 @@ export class WatchQueue {
   pushStored(queueState: WatcherQueueState, stored: StoredRevision, revision: Revision): void {
     if (this.#isClosed) return;
     const run = new EventRun(undefined, [], revision);
-    const history = queueState.wantsPrevKv ? HistoryHold.take(this.#options.node) : undefined;
+    const history = this.#holdHistory(queueState);
     queueState.lastQueued = undefined;
     this.#storedCount++;
     this.#enqueue({ queueState, run, history, stored, controlResponsesBefore: this.#controlCount }, run.bytes, 0);
+  }
+
+  /** Keeps the previous values of the current revision, until the hold expires, for a watcher that reads it from history. */
+  onDeferred(queueState: WatcherQueueState): void {
+    if (queueState.wantsPrevKv) queueState.deferredHold = HistoryHold.take(this.#options.node);
   }
 
   /** Starts a history scan, in which the watcher catches up. Its events are merged into few responses. */
@@ -265,10 +270,14 @@ export class WatchQueue {
     if (this.#isClosed || this.#tryMerge(queueState.lastQueued, events, revision)) return;
     if (queueState.queuedEvents === 0) queueState.progressResponsesBefore = this.#progressCount;
     const run = this.#buildRun(undefined, events, revision);
-    const history = queueState.wantsPrevKv ? HistoryHold.take(this.#options.node) : undefined;
+    const history = this.#holdHistory(queueState);
     queueState.lastQueued = { queueState, run, history, controlResponsesBefore: this.#controlCount };
     this.#enqueue(queueState.lastQueued, run.bytes, run.eventCount);
     if (run.exceedsResponseLimits && !this.#isClosed) this.#backlog.large.add(events);
+  }
+
+  #holdHistory({ wantsPrevKv, deferredHold }: WatcherQueueState): HistoryHold | undefined {
+    return wantsPrevKv ? HistoryHold.take(this.#options.node, deferredHold) : undefined;
   }
 
   /** Frees what a response has held, once it has left the queue, whether it was sent or dropped. */

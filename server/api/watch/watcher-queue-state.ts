@@ -34,6 +34,8 @@ export interface WatcherQueueState extends WatchResponseOptions {
   /** The auth revision at which the user was last found to be permitted to read the keys. */
   permittedAt: number;
   readonly wantsPrevKv: boolean;
+  /** Protects the previous values of a large revision while the watcher reads its events from history. */
+  deferredHold: HistoryHold | undefined;
   /** The size of this watcher's queued responses. */
   queuedBytes: number;
   queuedEvents: number;
@@ -63,6 +65,7 @@ export function createWatcherQueueState(
     keys,
     permittedAt: 0,
     wantsPrevKv: prevKv,
+    deferredHold: undefined,
     wantsFragments: fragment,
     pastStartRevision: startRevision <= currentRevision ? Number(startRevision) : 0,
     queuedBytes: 0,

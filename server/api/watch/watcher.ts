@@ -95,6 +95,10 @@ export class Watcher implements WatchSink {
     this.#counted = undefined;
   }
 
+  onDeferred(): void {
+    this.#queue.onDeferred(this.queueState);
+  }
+
   onBehind(): void {
     this.#owner.onBehind(this);
   }

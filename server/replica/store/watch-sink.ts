@@ -14,6 +14,8 @@ export interface WatchSink {
   deliver(events: readonly Event[], revision: Revision, headerRevision: Revision): boolean;
   /** Like `deliver`, for events that are too large to hold. The sink is not ready until it has read them. */
   deliverStored(events: StoredRevision, revision: Revision, headerRevision: Revision): void;
+  /** Called when a synced watcher must read the current revision from history, because it is large. */
+  onDeferred?(): void;
   /** Called when the watcher becomes unsynced and must read history. */
   onBehind?(): void;
   /**

@@ -79,6 +79,7 @@ class Watcher implements WatchHandle, HubWatcher {
 
   deferToHistory(revision: Revision): void {
     this.minRevision = revision;
+    this.sink.onDeferred?.();
     this.#owner.markUnsynced(this, { keepsHistory: true });
   }
 

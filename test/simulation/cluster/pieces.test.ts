@@ -130,3 +130,19 @@ test("a snapshot and a hash that begin between two pieces hold none of them", as
   await cluster.runToCompletion(write);
   expect([revision, during[0].equals(before[0]), during[1]]).toEqual([2, true, before[1]]);
 });
+
+test("a compaction right after a pieced entry takes no previous value from a watcher that keeps up", async () => {
+  const cluster = new SmallCluster(1, seededRandom(1), CONFIG);
+  await cluster.start();
+  const clients = [true, false].map((fragment) => follow(cluster.members[0], fragment));
+  for (const command of COMMANDS.slice(0, 2)) await cluster.write(command);
+  await cluster.advanceUntil(() => clients.every(({ resume, revisions }) => resume() ?? revisions.length === 1));
+  await cluster.advance(500);
+  const writes = [COMMANDS[2], { compaction: { revision: 3n } }].map((command) =>
+    writeAs(cluster.node(), undefined, INTERNAL_CONTEXT, command),
+  );
+  await cluster.runToCompletion(Promise.all(writes));
+  await cluster.advance(5000);
+  for (const { revisions } of clients) expect(revisions).toEqual(reference().revisions.slice(0, 2));
+  expect(cluster.node().machine.mvcc.compactionJobs).toEqual([]);
+});
