@@ -58,6 +58,7 @@ export function nodeConfig(config: Config): NodeConfig {
     valueCacheBytes: config.valueCacheBytes || valueCacheBytes,
     dataMemoryBytes,
     pieceBytes,
+    revisionBytes: limits.revisionBytes,
     flushLimits: { ...flushLimits(config.backendBatchIntervalMs, config.backendBatchLimit), maxBufferedBytes },
     rateWaitBytes: clientLimits(memoryBytes, 0, 0).responseBytes,
     heldEventBytes,

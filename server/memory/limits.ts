@@ -58,8 +58,13 @@ export interface StoreLimits {
    * memory, because LevelDB copies the rows into a batch that grows by doubling, and then into its write buffer.
    */
   readonly maxBufferedBytes: number;
-  /** The memory for the changes of the entry that is being applied, and for one revision of the history. */
+  /** The memory for the changes of the entry that is being applied. */
   readonly pieceBytes: number;
+  /**
+   * The most memory for the events of one revision, which all its watchers share. Each watcher reads a larger revision
+   * by itself, which takes far more time.
+   */
+  readonly revisionBytes: number;
   /** The most events that one pass through the history holds back, in order to send them together. */
   readonly heldEventBytes: number;
   /** The most memory for the key index and the leases. The clients get what those leave of `pooledBytes`. */
@@ -78,6 +83,7 @@ export function storeLimits(memoryBytes: number, hasMemoryLimit: boolean): Store
     logBytes,
     maxBufferedBytes: Math.min(memoryBytes / 64, (hasMemoryLimit ? 128 : 8) * MIB),
     pieceBytes: pieceBytesOf(memoryBytes),
+    revisionBytes: memoryBytes / 8,
     heldEventBytes: Math.min(memoryBytes / 128, 32 * MIB),
     dataMemoryBytes: Math.max((memoryBytes * 7) / 8 - BASE_BYTES, memoryBytes / 4),
   };

@@ -1,7 +1,8 @@
 import { DomainError } from "../base/domain-error.ts";
 import { POLL_MS, type ClientLimits } from "./client-limits.ts";
 
-export const TOO_LARGE_REMEDY = "read the range in pages (limit) or with RangeStream, or give the member more memory";
+export const TOO_LARGE_REMEDY =
+  "read the range in pages (limit) or with RangeStream, watch with fragment, or give the member more memory";
 
 /** A lower limit counts as lasting after one or two periods. */
 export const SHORTAGE_PERIOD_MS = 10_000;

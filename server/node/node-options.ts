@@ -67,8 +67,10 @@ export interface NodeConfig extends LogSettings, Pick<RecoverOptions, ClusterSet
   readonly valueCacheBytes: number;
   /** The memory for the key index and the leases. Undefined means no limit. */
   readonly dataMemoryBytes?: number | undefined;
-  /** The memory for the changes of one entry, and for the events of one revision. Undefined means no limit. */
+  /** The memory for the changes of one entry. Undefined means no limit. */
   readonly pieceBytes?: number | undefined;
+  /** The memory for the events of one revision. Undefined means no limit. */
+  readonly revisionBytes?: number | undefined;
   readonly flushLimits?: FlushLimits;
   /** The memory for the requests that wait for a rate limit. */
   readonly rateWaitBytes: number;

@@ -71,7 +71,7 @@ export function makeStateComponents(
   const records = new RecordSource({ selfId, replica, pins, calls, clusterProgress: () => log().clusterProgress() });
   const reads = { replica, records, flusher, pins, scanPins, workQueue, stats };
   const hashing = new Hashing(reads);
-  const { savedIndexRecords: minRecords, heldEventBytes, pieceBytes } = config;
+  const { savedIndexRecords: minRecords, heldEventBytes, revisionBytes } = config;
   const background = { ...reads, clock, logger, onFailure };
   const indexSaver = new IndexSaver({ ...background, knownDamage, minRecords });
   return {
@@ -81,7 +81,7 @@ export function makeStateComponents(
     flusher,
     reader: new StoreReader(replica, pins, workQueue, clock, new RecordFetcher(clock, records)),
     records,
-    watchers: new Watchers({ ...reads, clock, onFailure, heldEventBytes, pieceBytes }),
+    watchers: new Watchers({ ...reads, clock, onFailure, heldEventBytes, revisionBytes }),
     hashing,
     stats,
     knownDamage,

@@ -12,7 +12,7 @@ const SLICE_EVENTS = 1000;
  * Splits a watch response into fragments smaller than `maxBytes`. All but the last have the `fragment` flag set, and
  * the last keeps that of the response. A single large event is not split.
  */
-export function* splitFragments(response: WatchResponse, maxBytes: number): Slices<readonly WatchResponse[]> {
+export function* splitFragments(response: WatchResponse, maxBytes: number): Slices<WatchResponse[]> {
   const fragments: WatchResponse[] = [];
   let events: WatchResponse["events"] = [];
   let bytes = 0;

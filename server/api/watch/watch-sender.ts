@@ -143,7 +143,9 @@ export class WatchSender {
     bytes: number,
     responseOptions: WatchResponseOptions | undefined,
   ): Promise<void> {
-    if (!this.#tryReserve(bytes)) await this.#waitForMemory(bytes);
+    // Fragments are encoded one at a time.
+    const neededBytes = responseOptions?.wantsFragments ? Math.min(bytes, this.#options.fragmentBytes) : bytes;
+    if (!this.#tryReserve(neededBytes)) await this.#waitForMemory(neededBytes);
     await this.#sendParts(response, responseOptions);
   }
 
@@ -205,7 +207,8 @@ export class WatchSender {
     if (this.#isFinished) return;
     const { node, call } = this.#options;
     const parts = responseOptions?.wantsFragments ? await this.#fragments(response) : [response];
-    for (const part of parts) {
+    // A part's encoding lives as long as the part.
+    for (let part = parts.shift(); part; part = parts.shift()) {
       const message = isLargeResponse(part) ? await encodeLargeResponse(node, part) : part;
       if (this.#isFinished) return;
       this.isWithinRevision = part.fragment;
@@ -213,7 +216,7 @@ export class WatchSender {
     }
   }
 
-  #fragments(response: WatchResponse): readonly WatchResponse[] | Promise<readonly WatchResponse[]> {
+  #fragments(response: WatchResponse): WatchResponse[] | Promise<WatchResponse[]> {
     const { fragmentBytes } = this.#options;
     const isSmall = !isLargeResponse(response) && watchResponseSize(response) < fragmentBytes;
     return response.events.length < 2 || isSmall

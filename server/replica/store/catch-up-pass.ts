@@ -34,7 +34,7 @@ export interface HistorySources extends StoredRevisionSources {
   readonly records: RecordSource;
   readonly heldEventBytes: number;
   /** The most memory for the events of one revision. */
-  readonly pieceBytes?: number | undefined;
+  readonly revisionBytes?: number | undefined;
 }
 
 /** A watcher that is behind. The pass advances its `minRevision`. */
@@ -278,7 +278,7 @@ export class CatchUpPass<Watcher extends UnsyncedWatcher> {
   }
 
   #createHistoryEvents(watchers: readonly Watcher[]): HistoryEvents<Watcher> {
-    const limit = { maxBytes: this.#sources.pieceBytes ?? Infinity, onOversized: this.#deliverStored };
+    const limit = { maxBytes: this.#sources.revisionBytes ?? Infinity, onOversized: this.#deliverStored };
     return new HistoryEvents(watchers, this.#deliver, (watcher) => this.#leave(watcher), limit);
   }
 

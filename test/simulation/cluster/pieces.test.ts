@@ -12,7 +12,7 @@ import { openStream } from "./stream-client.ts";
 const KEYS = 12;
 const ALL = { key: bytes("k"), rangeEnd: bytes("l") };
 /** A piece has about three changes, and a watcher reads a revision of more than six from the store. */
-const CONFIG = { pieceBytes: 2500 };
+const CONFIG = { pieceBytes: 2500, revisionBytes: 2500 };
 
 const op = (kind, value) => ({ request: { case: `request${kind}`, value } });
 const eachKey = (fields) => Array.from({ length: KEYS }, (_, n) => op("Put", { key: bytes(`k${n}`), ...fields(n) }));

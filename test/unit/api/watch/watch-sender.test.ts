@@ -1,6 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
 import { WatchSender } from "../../../../server/api/watch/watch-sender.ts";
+import { runToCompletion } from "../../../../server/base/slices.ts";
 import { TINY_BYTES } from "../../../../server/memory/client-limits.ts";
 import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
 import { MB, testMemory } from "../../memory/test-memory.ts";
@@ -28,4 +29,13 @@ test("a revision that can never fit is not sent, and its error names the limit",
   const { call, send } = setUp();
   expect((await send(2 * MB + 1)).detail).toContain("(2000001 vs. 2000000)");
   expect(call.send).not.toHaveBeenCalled();
+});
+
+test("a watcher that takes fragments needs memory for only one of them", async () => {
+  const { connect } = testMemory({ responseBytes: MB, maxResponseBytes: 2 * MB });
+  const call = { consumer: { memory: connect().call() }, send: vi.fn(() => true) };
+  const sender = new WatchSender({ node: { read: runToCompletion }, call, fragmentBytes: MB });
+  const events = Array.from({ length: 5 }, () => ({ kv: { value: new Uint8Array(0.6 * MB) } }));
+  await sender.send(create(WatchResponseSchema, { events }), 3 * MB, { wantsFragments: true });
+  expect(call.send.mock.calls.map(([{ fragment }]) => fragment)).toEqual([true, true, true, true, false]);
 });
