@@ -207,8 +207,9 @@ export class WatchSender {
     if (this.#isFinished) return;
     const { node, call } = this.#options;
     const parts = responseOptions?.wantsFragments ? await this.#fragments(response) : [response];
-    // A part's encoding lives as long as the part.
-    for (let part = parts.shift(); part; part = parts.shift()) {
+    // A part's encoding lives as long as the part, so the list drops each part that is sent.
+    parts.reverse();
+    for (let part = parts.pop(); part; part = parts.pop()) {
       const message = isLargeResponse(part) ? await encodeLargeResponse(node, part) : part;
       if (this.#isFinished) return;
       this.isWithinRevision = part.fragment;
