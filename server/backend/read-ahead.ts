@@ -1,4 +1,4 @@
-import type { RowStore, StoreRange, StoreRow, StoreScan } from "./store.ts";
+import type { RowStore, ScanOptions, StoreRange, StoreRow, StoreScan } from "./store.ts";
 
 /** The approximate number of bytes that `forEachRow` reads at a time and visits in one event-loop iteration. */
 const VISIT_BYTES = 256 * 1024;
@@ -53,11 +53,13 @@ export async function forEachRow(
 export async function firstRows(
   store: Pick<RowStore, "scan">,
   range: StoreRange,
-  ...limits: Parameters<StoreScan["next"]>
+  maxBytes: number,
+  maxRows?: number,
+  options?: ScanOptions,
 ): Promise<readonly StoreRow[]> {
-  const scan = store.scan(range);
+  const scan = store.scan(range, options);
   try {
-    return await scan.next(...limits);
+    return await scan.next(maxBytes, maxRows);
   } finally {
     await scan.close();
   }

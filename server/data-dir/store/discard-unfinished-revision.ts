@@ -1,4 +1,5 @@
 import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../backend/buckets.ts";
+import { firstRows } from "../../backend/read-ahead.ts";
 import { recordRange } from "../../backend/revision.ts";
 import type { RowStore, StoreOperation, StoreRange, StoreRow } from "../../backend/store.ts";
 import { readUint64 } from "../../backend/uint64.ts";
@@ -30,11 +31,6 @@ export async function discardUnfinishedRevision(store: RowStore): Promise<Revisi
 }
 
 /** Each batch has a scan of its own, because an open scan keeps the deleted rows in memory. */
-async function firstPointers(store: RowStore, range: StoreRange): Promise<readonly StoreRow[]> {
-  const scan = store.scan(range, { keepsPointers: true });
-  try {
-    return await scan.next(BATCH_BYTES, BATCH_ROWS);
-  } finally {
-    await scan.close();
-  }
+function firstPointers(store: RowStore, range: StoreRange): Promise<readonly StoreRow[]> {
+  return firstRows(store, range, BATCH_BYTES, BATCH_ROWS, { keepsPointers: true });
 }
