@@ -23,8 +23,9 @@ import type { StoreFlusher } from "./store-flusher.ts";
 const SCAN_BYTES = 512 * 1024;
 /** The most memory of one part, with records of etcd's default size. */
 export const PART_BYTES = 2 * 1024 * 1024;
-/** A client keeps up while it takes a part this often, and for no longer than this in all. */
+/** A compaction stops waiting for a client that pauses this long between two parts. */
 const MAX_PAUSE_MS = 2000;
+/** A compaction waits at most this long for a client to read one revision. */
 const MAX_READING_MS = 5 * 60 * 1000;
 
 export interface StoredRevisionSources {
