@@ -1,6 +1,5 @@
 import { DomainError } from "../base/domain-error.ts";
-import { recordBytes } from "../mvcc/key-version.ts";
-import type { RangePlan } from "../mvcc/range-plan.ts";
+import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 
 /**
  * The limit on the total bytes that the ranges of one transaction read. It is checked between ranges, so the last range
@@ -15,9 +14,9 @@ const MAX_BYTES = 1024 * 1024 * 1024;
 export class RangeAllowance {
   #remainingBytes = MAX_BYTES;
 
-  spend({ neededVersions }: RangePlan): void {
-    this.#remainingBytes -= recordBytes(neededVersions);
-  }
+  readonly spend = (versions: readonly KeyVersion[]): void => {
+    this.#remainingBytes -= recordBytes(versions);
+  };
 
   /** Throws response-too-large if the limit has been exceeded. Call it before building a response from ranges. */
   check(): void {

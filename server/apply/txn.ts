@@ -5,6 +5,7 @@ import type { Slices } from "../base/slices.ts";
 import type { RangeRequest, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
 import { mapDeferred, resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
+import { isIndexOnly, readKeysOnly } from "../mvcc/keys-only-range.ts";
 import { buildRangeResponse } from "../mvcc/range-wire-response.ts";
 import { planRange, type RangeView } from "../mvcc/range-plan.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
@@ -84,7 +85,7 @@ export function* executeTxn(
 /** Executes a txn that contains only ranges against the given view. */
 export function* readTxn(
   view: RangeView,
-  context: Pick<TxnContext, "records" | "pace" | "allowance">,
+  context: Pick<TxnContext, "records" | "lessor" | "pace" | "allowance">,
   request: TxnRequest,
   path: TxnPath,
 ): Fetching<TxnResponse> {
@@ -99,12 +100,16 @@ export function* readTxn(
 
 function* readRangeOp(
   view: RangeView,
-  { records, allowance }: Pick<TxnContext, "records" | "allowance">,
+  { records, lessor, allowance }: Pick<TxnContext, "records" | "lessor" | "allowance">,
   request: RangeRequest,
 ): Fetching<ResponseOp> {
   allowance.check();
+  if (isIndexOnly(request)) {
+    const sources = { cache: records, leases: lessor, onFetch: allowance.spend };
+    return responseOp({ case: "responseRange", value: yield* readKeysOnly(view, sources, request) });
+  }
   const plan = yield* planRange(view, request);
-  allowance.spend(plan);
+  allowance.spend(plan.neededVersions);
   return responseOp({ case: "responseRange", value: yield* buildRangeResponse(records, plan) });
 }
 

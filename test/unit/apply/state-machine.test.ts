@@ -562,6 +562,39 @@ describe("a large entry", () => {
   });
 });
 
+describe("a range without values in a transaction", () => {
+  const listKeys = rangeOp("a", { rangeEnd: bytes("z"), keysOnly: true });
+  const leasesOf = ({ responses }) =>
+    responses
+      .filter(({ response }) => response.case === "responseRange")
+      .map(({ response }) => response.value.kvs.map(({ key, lease }) => `${text(key)}${lease}`).join(" "));
+
+  test("reads no record, in a write and in a read-only transaction", () => {
+    for (const key of ["a", "b"]) member.put(key, "x".repeat(10_000));
+    member.flush();
+    member.fetch = () => expect.unreachable("a record is read");
+    const read = member.run(member.machine.readTxn(create(TxnRequestSchema, { success: [listKeys] })));
+    expect([read, txn({ success: [putOp("0", "1"), listKeys] })].flatMap(leasesOf)).toEqual(["a0 b0", "a0 b0"]);
+  });
+
+  test("has the leases of its place in the transaction, whatever is written before the response is built", () => {
+    for (const ID of [1n, 2n, 3n]) member.apply({ leaseGrant: { ID, TTL: 60n } });
+    for (const key of ["a", "b", "c", "d"]) member.put(key, "1", 1n);
+    const move = (key) => putOp(key, "2", { lease: 2n });
+    const success = [listKeys, move("a"), listKeys, move("b"), deleteOp("c"), listKeys];
+    const { response } = member.apply({ txn: { success } });
+    for (const key of ["a", "d"]) member.put(key, "3", 3n);
+    expect(leasesOf(member.resolve(response))).toEqual(["a1 b1 c1 d1", "a2 b1 c1 d1", "a2 b2 d1"]);
+  });
+
+  test("counts the records that it reads for their leases toward the transaction's limit", () => {
+    member.put("a", "x".repeat(8 * 1024 * 1024));
+    member.put("a", "");
+    const success = Array.from({ length: 200 }, () => rangeOp("a", { keysOnly: true, revision: 2n }));
+    expect(() => txn({ success })).toThrow("response-too-large");
+  });
+});
+
 describe("a transaction sees its own writes", () => {
   test("a range merges the transaction's earlier writes with the existing keys", () => {
     for (const key of ["a", "c", "e"]) member.put(key, "1");

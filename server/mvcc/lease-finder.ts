@@ -1,0 +1,68 @@
+import { must } from "../base/assert.ts";
+import type { LeaseId } from "../base/ids.ts";
+import { TINY_BYTES } from "../memory/client-limits.ts";
+import { BATCH_BYTES, fetchInBatches, newCacheAllowance, type Fetching, type RecordCache } from "./fetching.ts";
+import type { KeyHistory } from "./key-history.ts";
+import type { KeyLeases } from "./key-leases.ts";
+import { recordBytes, type KeyVersion } from "./key-version.ts";
+import { decodeRecord } from "./record-codec.ts";
+import { ChangedKey } from "./txn-index.ts";
+
+/** Where a key's lease is found. The lessor has that of its newest version, and the record that of any other. */
+export interface LeaseSources {
+  readonly leases: Pick<KeyLeases, "leaseOf">;
+  readonly cache: RecordCache;
+  /** Called before the records of these versions are read. */
+  readonly onFetch?: (versions: readonly KeyVersion[]) => void;
+}
+
+/** Finds the leases of one slice of keys. The caller repeats the slice until no lease is missing. */
+export class LeaseFinder {
+  readonly #sources: LeaseSources;
+  readonly #known = new Map<string, LeaseId>();
+  readonly #allowance = newCacheAllowance();
+  #missing: KeyVersion[] = [];
+  #reservedBytes = TINY_BYTES;
+
+  constructor(sources: LeaseSources) {
+    this.#sources = sources;
+  }
+
+  /**
+   * Returns 0 for a lease that is missing. A write changes the index first, so the lessor is never ahead of it. A
+   * `ChangedKey` hides the key's later versions, so the lessor may be ahead of that.
+   */
+  find(version: KeyVersion, history: KeyHistory): LeaseId {
+    if (!(history instanceof ChangedKey) && history.newest().main === version.main) {
+      const lease = this.#sources.leases.leaseOf(history.key);
+      // A repetition keeps every lease, so that writes during its fetch cannot cause one repetition after another.
+      if (this.#known.size > 0) this.#known.set(nameOf(version), lease);
+      return lease;
+    }
+    const lease = this.#known.get(nameOf(version));
+    if (lease === undefined) this.#missing.push(version);
+    return lease ?? 0n;
+  }
+
+  /** Reads the records of the missing leases. Returns false, and forgets the slice, if there are none. */
+  *fetchMissing(): Fetching<boolean> {
+    const missing = this.#missing;
+    this.#missing = [];
+    if (missing.length === 0) {
+      this.#known.clear();
+      return false;
+    }
+    this.#sources.onFetch?.(missing);
+    const bytes = Math.min(recordBytes(missing), BATCH_BYTES);
+    if (bytes > this.#reservedBytes) yield bytes - this.#reservedBytes;
+    this.#reservedBytes = Math.max(bytes, this.#reservedBytes);
+    let next = 0;
+    for (const batch of fetchInBatches(this.#sources.cache, missing, this.#allowance))
+      for (const record of yield* batch) this.#known.set(nameOf(must(missing[next++])), decodeRecord(record).lease);
+    return true;
+  }
+}
+
+function nameOf({ main, sub }: KeyVersion): string {
+  return `${String(main)} ${String(sub)}`;
+}
