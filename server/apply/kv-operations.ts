@@ -58,7 +58,7 @@ function checkLease({ lessor }: KvContext, { lease }: PutRequest): void {
 export function* valueOfPut(txn: WriteTxn, { records }: KvContext, request: PutRequest): Fetching<Uint8Array> {
   const previous = request.ignoreValue ? liveVersion(txn, request.key) : undefined;
   if (!previous) return request.value;
-  const record = txn.record(previous) ?? (yield* fetchRecords(records, [previous]))[0];
+  const record = txn.record(previous) ?? (yield* fetchRecords(records, [previous], txn.cacheAllowance))[0];
   // The value may wait in a watcher's queue, where a view would keep a whole slab of the value cache in memory.
   return copyIfView(recordValue(must(record, "an existing key has a record")));
 }

@@ -12,6 +12,7 @@ import { uint64Bytes } from "../backend/uint64.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { stagedBytes } from "../memory/limits.ts";
 import type { KeyChange } from "./events.ts";
+import { newCacheAllowance, type CacheAllowance } from "./fetching.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { KeyLeases } from "./key-leases.ts";
@@ -82,6 +83,7 @@ export class WriteTxn {
   /** Fingerprints (short hashes) of the keys of the first `#fingerprintedCount` changes. */
   #fingerprints: KeyFingerprints | undefined;
   #fingerprintedCount = 0;
+  #cacheAllowance: CacheAllowance | undefined;
   #operations = 0;
   #rowBytes = 0;
   #putBytes = 0;
@@ -117,6 +119,11 @@ export class WriteTxn {
 
   get changeCount(): number {
     return (this.#pieces?.changes.count ?? 0) + this.#changes.length;
+  }
+
+  /** What the reads of all its operations together may add to the cache. */
+  get cacheAllowance(): CacheAllowance {
+    return (this.#cacheAllowance ??= newCacheAllowance());
   }
 
   get isFull(): boolean {
@@ -329,7 +336,8 @@ export class WriteTxn {
     const existing = handle && index.generation === this.#generation ? handle : index.get(name);
     for (const observer of observers) observer.onKeyWritten(name, existing?.newest(), version);
     index.add(name, existing, version);
-    if (!version.isTombstone) cache.set(version.main, version.sub, record);
+    // Pieces would evict the records that clients read.
+    if (!version.isTombstone && !this.#pieces) cache.set(version.main, version.sub, record);
   }
 
   #updateLease(name: ByteString, lease: LeaseId): void {

@@ -11,8 +11,8 @@ const LEASE = 7n;
 const op = (kind, value) => ({ request: { case: `request${kind}`, value } });
 const nthKey = (n) => bytes(`k${String(n).padStart(6, "0")}`);
 
-function memberWith(keys, valueBytes) {
-  const member = new TestMachine({ pieceBytes: PIECE_BYTES });
+function memberWith(keys, valueBytes, options = {}) {
+  const member = new TestMachine({ pieceBytes: PIECE_BYTES, ...options });
   member.apply({ leaseGrant: { ID: LEASE, TTL: 60n } });
   const value = new Uint8Array(valueBytes).fill(1);
   member.apply({
@@ -92,6 +92,14 @@ test("applying a transaction plans none of its ranges, and its response reserves
   const { done, value } = applying.next();
   expect(done).toBe(true);
   expect(value.response.make().next().value).toBeGreaterThan(100_000);
+});
+
+test("an entry that rewrites more than the value cache holds leaves the other records in it", () => {
+  const member = memberWith(128, 200_000, { valueCacheBytes: 16 * MB });
+  const { version } = member.put("hot", "value").changes[0];
+  member.flush();
+  member.apply({ txn: { success: keptValues(0, 128) } });
+  expect(member.machine.mvcc.peek(version)).toBeDefined();
 });
 
 test("whole entries are flushed once their rows take as much memory as a piece", () => {
