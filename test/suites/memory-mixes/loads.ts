@@ -19,6 +19,8 @@ const MAX_RESUMED_REVISIONS = 800;
 const MAX_TXN_OPS = 128;
 /** A response takes this many times its size on its way through the JSON gateway. */
 const JSON_FACTOR = 4;
+/** What one entry rewrites on all members together. They share a machine, and must apply it within a request's timeout. */
+const MAX_REWRITTEN_BYTES = 128_000_000;
 const SMALL_KEYS = 15_000;
 const NAMES_THE_LIMIT = /larger than max \(\d+ vs\. \d+\)/;
 
@@ -39,10 +41,12 @@ export class Data {
   readonly value: Buffer;
   /** Whether one revision may exceed the limit of a response. Watchers then ask for fragments. */
   readonly hasLargeRevisions: boolean;
+  readonly maxRewrittenKeys: number;
   readonly #bodies = new Map<string, Uint8Array>();
 
-  constructor({ keys, valueBytes, loads }) {
+  constructor({ keys, valueBytes, loads, size }) {
     this.keys = keys;
+    this.maxRewrittenKeys = Math.min(keys, Math.ceil(MAX_REWRITTEN_BYTES / size / valueBytes));
     this.value = randomBytes(valueBytes);
     this.hasLargeRevisions = loads.some(({ kind }) => LOADS[kind].hasLargeRevisions);
   }
@@ -114,9 +118,10 @@ function unlessTooLarge(bytes: number, memoryBytes: number) {
     bytes > memoryBytes / 8 && NAMES_THE_LIMIT.test(error.message) ? undefined : Promise.reject(error);
 }
 
-/** Puts that keep the values of `count` keys. Their transaction is small, and rewrites every value. */
+/** Puts that keep the values of up to `count` keys. Their transaction is small, and rewrites every value. */
 function rewrites(data, turn, count) {
-  const keys = Array.from({ length: Math.min(count, data.keys) }, (_, index) => keyOf((turn + index) % data.keys));
+  const length = Math.min(count, data.maxRewrittenKeys);
+  const keys = Array.from({ length }, (_, index) => keyOf((turn + index) % data.keys));
   return keys.map((key) => put({ key, ignoreValue: true }));
 }
 
@@ -214,7 +219,7 @@ export const LOADS = {
     maxWorkers: 1,
     hasLargeRevisions: true,
     run({ connection, data, turn }) {
-      const puts = rewrites(data, turn, Math.min(4096, Math.ceil(100_000_000 / data.value.length)));
+      const puts = rewrites(data, turn, 4096);
       const branches = Map.groupBy(puts, (_, index) => index >> 6).values();
       const success = [...branches].map((branch) => ({ request: { case: "requestTxn", value: { success: branch } } }));
       return connection.call(KV.method.txn, { success });
