@@ -19,6 +19,9 @@ const types = createRegistry(file_rpc, file_v3lock, file_v3election);
  */
 const COLLECT_AFTER_BYTES = 2 * 1024 * 1024;
 let convertedBytes = 0;
+/** The largest message whose JSON is built as one text, which is four times as fast, and takes two more copies. */
+const MAX_WHOLE_TEXT_BYTES = 512 * 1024;
+const utf8 = new TextEncoder();
 
 port.on("message", (job: JsonJob) => {
   const result = run(job);
@@ -32,9 +35,9 @@ port.on("message", (job: JsonJob) => {
 function run({ typeName, content }: JsonJob): JsonResult {
   const type = must(types.getMessage(typeName), `the message type ${typeName} is registered`);
   try {
-    return {
-      content: typeof content === "string" ? jsonToProtobuf(type, content) : jsonBytes(protobufToJson(type, content)),
-    };
+    if (typeof content === "string") return { content: jsonToProtobuf(type, content) };
+    const json = protobufToJson(type, content);
+    return { content: content.length > MAX_WHOLE_TEXT_BYTES ? jsonBytes(json) : utf8.encode(JSON.stringify(json)) };
   } catch (error) {
     return { failure: messageOf(error) };
   }
