@@ -12,13 +12,20 @@ const MAX_JS_TO_STRING_LENGTH = 12;
 const MAX_JS_TO_BYTES_LENGTH = 128;
 
 /** The function behind `toString("latin1")`. It accepts any Uint8Array, which saves creating a Buffer. */
-const { latin1Slice } = Buffer.prototype as { readonly latin1Slice: (this: Uint8Array) => string };
+const { latin1Slice } = Buffer.prototype as {
+  readonly latin1Slice: (this: Uint8Array, start?: number, end?: number) => string;
+};
 
 /** Converts bytes to a byte string. */
 export function byteString(bytes: Uint8Array): ByteString {
   return bytes.length <= MAX_JS_TO_STRING_LENGTH
     ? Reflect.apply(String.fromCharCode, undefined, bytes)
     : latin1Slice.call(bytes);
+}
+
+/** Converts the first `length` bytes of an array, without a view on them. */
+export function byteStringOfFirst(bytes: Uint8Array, length: number): ByteString {
+  return latin1Slice.call(bytes, 0, length);
 }
 
 /** Compares two byte strings in bytewise order, for sorting. */

@@ -78,6 +78,9 @@ export class Lessor {
   readonly #leases = new IdMap<Lease>();
   /** The lease of each key. It includes keys whose lease does not exist, which a restored snapshot may contain. */
   readonly #leaseByKey = new LargeMap<LeaseId>();
+  /** The lowest and the highest key that has been attached since none was. */
+  #lowestKey: ByteString = "";
+  #highestKey: ByteString = "";
   readonly #expiries = new ExpiryQueue<"expiryPosition", Lease>("expiryPosition");
   readonly #checkpoints = new ExpiryQueue<"checkpointPosition", Lease>("checkpointPosition");
   /** The leases whose checkpoint is on its way through the log. */
@@ -193,6 +196,11 @@ export class Lessor {
     return this.#leaseByKey.get(key) ?? 0n;
   }
 
+  /** Returns false only if no key in [from, to) has a lease. */
+  mayHaveKeysIn(from: ByteString, to: ByteString | undefined): boolean {
+    return this.#leaseByKey.size > 0 && from <= this.#highestKey && (to === undefined || this.#lowestKey < to);
+  }
+
   /** Returns the attached keys, in no particular order. */
   attachedKeys(id: LeaseId): readonly ByteString[] {
     return [...(this.#leases.get(id)?.keys?.keys() ?? [])];
@@ -233,6 +241,8 @@ export class Lessor {
    */
   attach(key: ByteString, id: LeaseId): void {
     this.detach(key);
+    if (this.#leaseByKey.size === 0 || key < this.#lowestKey) this.#lowestKey = key;
+    if (this.#leaseByKey.size === 0 || key > this.#highestKey) this.#highestKey = key;
     this.#leaseByKey.set(key, id);
     const lease = this.#leases.get(id);
     this.memory.countKey(1, key.length);

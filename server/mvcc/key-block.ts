@@ -1,5 +1,5 @@
 import { assert, must } from "../base/assert.ts";
-import { byteString } from "../base/byte-string.ts";
+import { byteStringOfFirst } from "../base/byte-string.ts";
 import type { ByteString } from "../base/byte-string.ts";
 import type { Revision } from "../base/ids.ts";
 import { packSubRevision } from "../backend/revision.ts";
@@ -22,6 +22,8 @@ const ALLOWED_SPARE_BYTES = 1024;
 /** Up to this many bytes, a loop copies faster than a call to `set`. */
 const MAX_LOOPED_BYTES = 128;
 const NO_BYTES = new Uint8Array(0);
+/** Holds a key while it becomes a string. An array for each key would cost several times as much as the string. */
+const KEY_SCRATCH = new Uint8Array(1024);
 /**
  * A block's fixed memory, which does not depend on its keys. It consists of the block's columns (one array per field of
  * a key), plus the V8 and allocator overhead for the block, its suffix array and its tree entry.
@@ -144,9 +146,10 @@ export class KeyBlock {
   }
 
   keyInSlot(slot: number): ByteString {
-    const key = new Uint8Array(this.keyLength(slot));
+    const length = this.keyLength(slot);
+    const key = length <= KEY_SCRATCH.length ? KEY_SCRATCH : new Uint8Array(length);
     this.copyKey(slot, 0, key, 0);
-    return byteString(key);
+    return byteStringOfFirst(key, length);
   }
 
   main(slot: number): Revision {

@@ -6,6 +6,8 @@ import type { Slices } from "../base/slices.ts";
 export interface KeyLeases {
   /** Returns the key's lease, or 0n if it has none. */
   leaseOf(key: ByteString): LeaseId;
+  /** Returns false only if no key in [from, to) has a lease. */
+  mayHaveKeysIn(from: ByteString, to: ByteString | undefined): boolean;
   /** Attaches the key to a lease, and detaches it from its previous lease, if any. */
   attach(key: ByteString, lease: LeaseId): void;
   detach(key: ByteString): void;

@@ -54,6 +54,7 @@ export function* readKeysOnly(
   const finder = new LeaseFinder(sources);
   for (let rest: KeyRange | undefined = range; rest && buffer.count < keyCount;) {
     checkNotCompacted(view, revision);
+    finder.begin(rest);
     const rollBack = buffer.checkpoint();
     const writer = new VersionCollector(revision, keyCount - buffer.count, filter, (version, history) => {
       const lease = finder.find(version, history);

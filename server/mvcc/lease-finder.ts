@@ -4,13 +4,14 @@ import { TINY_BYTES } from "../memory/client-limits.ts";
 import { BATCH_BYTES, fetchInBatches, newCacheAllowance, type Fetching, type RecordCache } from "./fetching.ts";
 import type { KeyHistory } from "./key-history.ts";
 import type { KeyLeases } from "./key-leases.ts";
+import type { KeyRange } from "./key-range.ts";
 import { recordBytes, type KeyVersion } from "./key-version.ts";
 import { decodeRecord } from "./record-codec.ts";
 import { ChangedKey } from "./txn-index.ts";
 
 /** Where a key's lease is found. The lessor has that of its newest version, and the record that of any other. */
 export interface LeaseSources {
-  readonly leases: Pick<KeyLeases, "leaseOf">;
+  readonly leases: Pick<KeyLeases, "leaseOf" | "mayHaveKeysIn">;
   readonly cache: RecordCache;
   /** Called before the records of these versions are read. */
   readonly onFetch?: (versions: readonly KeyVersion[]) => void;
@@ -23,9 +24,15 @@ export class LeaseFinder {
   readonly #allowance = newCacheAllowance();
   #missing: KeyVersion[] = [];
   #reservedBytes = TINY_BYTES;
+  #mayHaveLeases = true;
 
   constructor(sources: LeaseSources) {
     this.#sources = sources;
+  }
+
+  /** Begins a slice of this range. Asking the lessor for each key would take most of a list's time. */
+  begin({ from, to }: KeyRange): void {
+    this.#mayHaveLeases = this.#sources.leases.mayHaveKeysIn(from, to);
   }
 
   /**
@@ -34,7 +41,7 @@ export class LeaseFinder {
    */
   find(version: KeyVersion, history: KeyHistory): LeaseId {
     if (!(history instanceof ChangedKey) && history.newest().main === version.main) {
-      const lease = this.#sources.leases.leaseOf(history.key);
+      const lease = this.#mayHaveLeases ? this.#sources.leases.leaseOf(history.key) : 0n;
       // A repetition keeps every lease, so that writes during its fetch cannot cause one repetition after another.
       if (this.#known.size > 0) this.#known.set(nameOf(version), lease);
       return lease;

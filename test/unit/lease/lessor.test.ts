@@ -75,6 +75,15 @@ describe("keys", () => {
     expect([lessor.leaseOf("b"), lessor.leaseOf("c")]).toEqual([2n, 0n]);
   });
 
+  test("a range may have leased keys only between the lowest and the highest one since there was none", () => {
+    const overlaps = () => ["ac", "ad", "de", "fg", "g"].filter(([from, to]) => lessor.mayHaveKeysIn(from, to));
+    lessor.attach("z", 1n);
+    lessor.detach("z");
+    expect(overlaps()).toEqual([]);
+    for (const key of ["f", "c"]) lessor.attach(key, 1n);
+    expect(overlaps()).toEqual(["ad", "de", "fg"]);
+  });
+
   test("attaching a key to a missing lease records only the key's lease ID", () => {
     lessor.attach("a", 99n);
     expect(lessor.leaseOf("a")).toBe(99n);
