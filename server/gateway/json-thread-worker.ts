@@ -13,20 +13,20 @@ const port = must(parentPort ?? undefined, "this file is run as a worker");
 /** The message types of all methods that the gateway serves. */
 const types = createRegistry(file_rpc, file_v3lock, file_v3election);
 
+/** The copies of a message up to this size are few enough to build at once, and die in the young generation. */
+const SMALL_MESSAGE_BYTES = 512 * 1024;
 /**
- * The thread collects its garbage after converting this much. A conversion leaves several copies of its message, and
+ * The thread collects its garbage after converting this much of larger messages. A conversion leaves several copies, and
  * neither the member's budgets nor its collections near the memory limit reach this heap.
  */
 const COLLECT_AFTER_BYTES = 2 * 1024 * 1024;
 let convertedBytes = 0;
-/** The largest message whose JSON is built as one text, which is four times as fast, and takes two more copies. */
-const MAX_WHOLE_TEXT_BYTES = 512 * 1024;
 const utf8 = new TextEncoder();
 
 port.on("message", (job: JsonJob) => {
   const result = run(job);
   port.postMessage(result, "content" in result ? [result.content.buffer] : []);
-  convertedBytes += job.content.length;
+  if (job.content.length > SMALL_MESSAGE_BYTES) convertedBytes += job.content.length;
   if (convertedBytes < COLLECT_AFTER_BYTES) return;
   convertedBytes = 0;
   setImmediate(() => globalThis.gc?.());
@@ -37,7 +37,7 @@ function run({ typeName, content }: JsonJob): JsonResult {
   try {
     if (typeof content === "string") return { content: jsonToProtobuf(type, content) };
     const json = protobufToJson(type, content);
-    return { content: content.length > MAX_WHOLE_TEXT_BYTES ? jsonBytes(json) : utf8.encode(JSON.stringify(json)) };
+    return { content: content.length > SMALL_MESSAGE_BYTES ? jsonBytes(json) : utf8.encode(JSON.stringify(json)) };
   } catch (error) {
     return { failure: messageOf(error) };
   }
