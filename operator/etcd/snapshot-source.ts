@@ -3,6 +3,7 @@ import { FOLLOWS_REDIRECTS } from "../../server/client/calls.ts";
 import { RpcError } from "../../server/client/client.ts";
 import type { ClientTls } from "../../server/client/client-tls.ts";
 import type { UserLogin } from "../../server/client/login.ts";
+import { hasOwnCorruptAlarm } from "../types/cluster/corrupt-alarm.ts";
 import type { HexId } from "../types/hex-id.ts";
 import type { RunningMember } from "../types/cluster/running-member.ts";
 import { fetchIdentity } from "./identity.ts";
@@ -43,6 +44,8 @@ export interface SnapshotSource {
   readonly dbSize: number;
   /** Whether the member reports damage in its data. */
   readonly isDamaged: boolean;
+  /** Why the member's data may be wrong. */
+  readonly logTrouble?: string;
 }
 
 /** The error for a snapshot that could not be obtained. Its message gives the reason. */
@@ -126,7 +129,8 @@ function describeUnusableMember(health: Awaited<ReturnType<typeof memberHealth>>
 
 function toSnapshotSource(endpoint: string, member: RunningMember, isDamaged: boolean): SnapshotSource {
   const { memberId, clusterId, isLeader, version, etcdVersion, dbSize } = member;
-  return { endpoint, memberId, clusterId, isLeader, serverVersion: version, etcdVersion, dbSize, isDamaged };
+  const source = { endpoint, memberId, clusterId, isLeader, serverVersion: version, etcdVersion, dbSize, isDamaged };
+  return hasOwnCorruptAlarm(member) ? { ...source, logTrouble: "the member has the CORRUPT alarm" } : source;
 }
 
 /**

@@ -1,3 +1,4 @@
+import type { SnapshotVerdict } from "../../types/backup/snapshot-verdict.ts";
 import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import type { FaultReport } from "../../types/cluster/fault-report.ts";
 import type { ProgressReport } from "../../types/cluster/member-progress.ts";
@@ -164,13 +165,8 @@ export interface DeletionBackup {
   readonly hasProgress?: true;
   /** Undefined if the backup names no pod of this cluster. */
   readonly ordinal: number | undefined;
-  /**
-   * - Blocked: the backup's Job cannot be created, or cannot create a pod.
-   * - Whole: the backup is verified and holds the member's entire log.
-   * - Empty, Unreadable: the backup failed for a reason that may concern only this volume.
-   * - Failed: any other failure.
-   */
-  readonly state: "Pending" | "Blocked" | "Whole" | "Empty" | "Unreadable" | "Failed";
+  /** Blocked means that the backup's Job cannot be created, or cannot create a pod. */
+  readonly state: SnapshotVerdict | "Blocked";
   readonly createdMs: number;
   readonly terminating: boolean;
   /** The term and index of the last log entry in the backup. Both are 0 until the snapshot is stored. */

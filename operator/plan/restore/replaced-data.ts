@@ -1,3 +1,4 @@
+import { isStored } from "../../types/backup/snapshot-verdict.ts";
 import { podName } from "../../types/names.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
@@ -22,7 +23,7 @@ export function snapshotFailure(
   const failed = snapshots.find(({ state, fromVolume, ordinal }) =>
     hasBegun
       ? fromVolume && state === "Failed"
-      : !fromVolume && state !== "Pending" && state !== "Verified" && !isDamaged(ordinal),
+      : !fromVolume && state !== "Pending" && !isStored(state) && !isDamaged(ordinal),
   );
   if (!failed || !isOpen) return undefined;
   const ways =
@@ -37,7 +38,7 @@ export function pendingSnapshotText(
   { status }: EtcdCluster,
 ): string | undefined {
   const isRunning = status?.members?.some(({ phase, damage }) => phase === "Running" && !damage);
-  if (!isRunning || restore.spec.replacedData?.discard || snapshots.some(({ state }) => state === "Verified"))
+  if (!isRunning || restore.spec.replacedData?.discard || snapshots.some(({ state }) => isStored(state)))
     return undefined;
   const details = snapshots.map(({ name, message }) => `; EtcdBackup ${name}: ${message}`).join("");
   return `saving the current data before the cluster stops${details}`;
@@ -56,7 +57,7 @@ export function replacedDataResult({ restore, cluster }: RestoreObservation): {
       ? [`EtcdBackup ${replacedData.backup} has the replaced data, up to revision ${String(replacedData.revision)}`]
       : []),
     ...(isTrue(conditions, "VolumesKept")
-      ? ["Volumes without a snapshot are kept, as the cluster's condition VolumesKept says"]
+      ? ["Volumes without a whole snapshot are kept, as the cluster's condition VolumesKept says"]
       : []),
   ];
   return { ...(sentences.length > 0 && { note: sentences.join(". ") }), ...(replacedData && { replacedData }) };

@@ -4,11 +4,11 @@ import { backupKind, clusterKind } from "../../kube/kvorum-kinds.ts";
 import { inheritedFrom, withInheritedMetadata } from "../../resources/inherited-metadata.ts";
 import { isKeptClaim } from "../../resources/storage/claim-record.ts";
 import { compareSnapshots, containsLog, type SnapshotPosition } from "../../types/backup/snapshot-position.ts";
+import { isStored, judgeSnapshot } from "../../types/backup/snapshot-verdict.ts";
 import { BACKUP_NAME_MAX, type EtcdBackup } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { wasBootstrapped } from "../../types/cluster/incarnation.ts";
 import { findCondition } from "../../types/condition.ts";
-import { isUnreadableReason } from "../../types/jobs/job-error-code.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import { claimName, LABELS, ordinalOfClaim, ordinalOfPod, podName } from "../../types/names.ts";
 import { backupProgress } from "../commands/backup.ts";
@@ -39,7 +39,7 @@ export function claimsWithData(cluster: EtcdCluster, claims: readonly SiteClaim[
 /** Returns the error for a site whose data cannot be saved. */
 export function notSavedError(name: string, cause: string): PluginError {
   const ways = "To save them in another store, pass --store. To delete them without a snapshot, pass --discard-writes";
-  return new PluginError(`${name} keeps its volumes, because they have no snapshot: ${cause}. ${ways}`);
+  return new PluginError(`${name} keeps its volumes, because they have no whole snapshot: ${cause}. ${ways}`);
 }
 
 /**
@@ -60,7 +60,7 @@ export async function saveSite(site: Site, store: string, timeoutMs?: number): P
   const isOfKeptCopy = ({ spec }: EtcdBackup): boolean => kept.has(`data-${spec.member ?? ""}`);
   const all = [...ofVolumes, ...ofMember];
   const ordered = all
-    .filter((backup) => backup.status?.phase === "Verified")
+    .filter((backup) => isStored(judgeSnapshot(backup)))
     .toSorted((a, b) => compareSnapshots(positionOf(b), positionOf(a)));
   // A kept copy may have another history under the same cluster ID.
   const needed = ordered.filter(
@@ -124,17 +124,16 @@ async function backUp(saving: Saving, ordinal: number, source: "Member" | "Volum
     backup = await reread(session, backupKind, backup);
     const progress = backupProgress(backup);
     const { state, message } = progress;
+    const verdict = judgeSnapshot(backup);
     const reason = findCondition(backup.status?.conditions, "Failed")?.reason;
     // A backup waits for a member that has stopped running.
     const waitsFor = findCondition(backup.status?.conditions, "Complete")?.reason;
-    const hasNoData = fromVolume
-      ? reason === "VolumeEmpty"
-      : (state === "Failed" ? reason : waitsFor) === "NoHealthyMember";
+    const hasNoData = fromVolume ? verdict === "Empty" : (state === "Failed" ? reason : waitsFor) === "NoHealthyMember";
     if (hasNoData) return { state: "Done", message: `${subject} has no data to give` } as const;
-    const advice = isUnreadableReason(reason)
-      ? `. To give up only this volume, run "kubectl delete pvc ${subject}"`
-      : "";
-    return labeled(`EtcdBackup ${metadata.name} of ${subject}`, { ...progress, message: message + advice });
+    const label = `EtcdBackup ${metadata.name} of ${subject}`;
+    if (!fromVolume || (verdict !== "Partial" && verdict !== "Unreadable")) return labeled(label, progress);
+    const advice = `To give up only this volume, run "kubectl delete pvc ${subject}"`;
+    return labeled(label, { state: "Failed", message: `${backup.status?.message ?? message}. ${advice}` });
   };
   try {
     session.printNote(await follow(session, poll, timeoutMs));
@@ -145,15 +144,12 @@ async function backUp(saving: Saving, ordinal: number, source: "Member" | "Volum
 }
 
 function contains(outer: EtcdBackup, inner: EtcdBackup): boolean {
-  return isWhole(outer) && isWhole(inner) && containsLog(positionOf(outer), positionOf(inner));
+  const areWhole = [outer, inner].every((backup) => judgeSnapshot(backup) === "Whole");
+  return areWhole && containsLog(positionOf(outer), positionOf(inner));
 }
 
 function positionOf({
   status: { clusterID, revision = 0, raftTerm = 0, raftIndex = 0 } = {},
 }: EtcdBackup): SnapshotPosition {
   return { clusterId: clusterID, revision, raftTerm, raftIndex };
-}
-
-function isWhole({ status }: EtcdBackup): boolean {
-  return status?.logTrouble === undefined && status?.raftIndex !== undefined;
 }

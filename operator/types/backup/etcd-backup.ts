@@ -100,7 +100,7 @@ export const ETCD_BACKUP_STATUS = {
     ),
     raftTerm: int64("The member's Raft term when the snapshot was taken."),
     raftIndex: int64("The index of the last Raft log entry in the snapshot."),
-    logTrouble: text("For a fromVolume backup, the reason why the member's latest writes may be missing."),
+    logTrouble: text("The reason why the member's latest writes may be missing or wrong."),
     uri: text("The URL of the snapshot, such as s3://bucket/key."),
     key: text("The snapshot's key in the store. An EtcdRestore accepts it as source.snapshot.key."),
     sizeBytes: int64("The size of the stored snapshot in bytes."),

@@ -35,7 +35,7 @@ export interface Manifest {
   /** The member that the snapshot was taken from. */
   readonly memberID: HexId;
   readonly endpoint: string;
-  /** For a backup of a volume, the reason why the member's last writes may be missing. */
+  /** The reason why the member's last writes may be missing or wrong. */
   readonly logTrouble?: string;
   /**
    * For a snapshot that was rebuilt from the archive, a description of its sources and of the data that it lacks. For a

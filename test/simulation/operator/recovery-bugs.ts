@@ -26,7 +26,7 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "stops the pods before the backup is verified",
-    plan: planWithWrongBackups({ state: "Verified" }),
+    plan: planWithWrongBackups({ state: "Whole" }),
     violation: /the backup of \d is Pending/,
     members: 3,
     faults: 0,

@@ -79,8 +79,8 @@ export function nextRecoveryEvent(world: World): ModelEvent | undefined {
   for (const ordinal of runningMembers(world)) {
     const state = world.recovery.backups[ordinal];
     if (state === "Pending")
-      return { label: `backup ${ordinal} is verified`, world: setMemberBackup(copyWorld(world), ordinal, "Verified") };
-    if (state === "Verified" && isServing(world))
+      return { label: `backup ${ordinal} is verified`, world: setMemberBackup(copyWorld(world), ordinal, "Whole") };
+    if (state === "Whole" && isServing(world))
       return { label: `${ordinal} accepts a write`, world: setMemberBackup(copyWorld(world), ordinal, "Stale") };
   }
   return undefined;
@@ -117,7 +117,7 @@ export function checkRecovery(world: World, survivor: number): void {
   mustHold(!isServing(world), "a cluster that serves is rebuilt");
   for (const ordinal of [survivor, ...runningMembers(world).filter((running) => slots[running]?.isHidden === false)]) {
     const state = recovery.backups[ordinal];
-    mustHold(state === "Verified", `the pods are stopped while the backup of ${ordinal} is ${state}`);
+    mustHold(state === "Whole", `the pods are stopped while the backup of ${ordinal} is ${state}`);
   }
 }
 
@@ -135,7 +135,7 @@ export function checkVolumesBackedUp({ recovery, slots, recorded }: World): void
     )
       continue;
     const isBackedUp =
-      ["Verified", "Stale"].includes(recovery.backups[ordinal] ?? "") || recovery.volumes[ordinal] === "Ended";
+      ["Whole", "Stale"].includes(recovery.backups[ordinal] ?? "") || recovery.volumes[ordinal] === "Ended";
     mustHold(isBackedUp, `the data of volume ${ordinal} are to go without a backup`);
   }
 }
@@ -149,6 +149,6 @@ function snapshot(ordinal, fromVolume, state) {
   return {
     ...fields,
     revision: state === "Stale" ? 0 : 1,
-    state: ["Stale", "Ended"].includes(state) ? "Verified" : state,
+    state: ["Stale", "Ended"].includes(state) ? "Whole" : state,
   };
 }

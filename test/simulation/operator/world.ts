@@ -95,7 +95,7 @@ export interface ModelRecovery {
   /**
    * The members' backups, by ordinal. Stale means that the member has accepted writes since its backup was verified.
    */
-  readonly backups: readonly ("None" | "Pending" | "Verified" | "Stale" | "Failed")[];
+  readonly backups: readonly ("None" | "Pending" | "Whole" | "Stale" | "Failed")[];
   /**
    * The volumes' backups by ordinal, once the recovery has started. Ended means that the backup is verified, or that
    * there is no data to back up.

@@ -249,7 +249,7 @@ spec:
                 logTrouble:
                   type: string
                   maxLength: 4096
-                  description: For a fromVolume backup, the reason why the member's latest writes may be missing.
+                  description: The reason why the member's latest writes may be missing or wrong.
                 uri:
                   type: string
                   maxLength: 4096

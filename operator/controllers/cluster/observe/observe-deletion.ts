@@ -4,7 +4,7 @@ import type { Deletion, DeletionBackup } from "../../../plan/cluster/observation
 import { findCondition } from "../../../types/condition.ts";
 import type { EtcdBackup } from "../../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
-import { isUnreadableReason } from "../../../types/jobs/job-error-code.ts";
+import { judgeSnapshot } from "../../../types/backup/snapshot-verdict.ts";
 import {
   comparisonBackupName,
   finalBackupName,
@@ -75,7 +75,8 @@ function observedBackup(cluster: EtcdCluster, backup: EtcdBackup): DeletionBacku
 
 type BackupState = Pick<DeletionBackup, "state"> & { readonly message?: string };
 
-function backupState(cluster: EtcdCluster, { spec, status }: EtcdBackup): BackupState {
+function backupState(cluster: EtcdCluster, backup: EtcdBackup): BackupState {
+  const { spec, status } = backup;
   const reason = findCondition(status?.conditions, "Failed")?.reason;
   if (spec.fromVolume !== true) return { state: "Failed", message: "it was requested while members accepted writes" };
   switch (status?.phase) {
@@ -85,13 +86,12 @@ function backupState(cluster: EtcdCluster, { spec, status }: EtcdBackup): Backup
         return { state: "Unreadable", message: "the volume holds the data of another cluster" };
       if (status.raftIndex === undefined)
         return { state: "Failed", message: "its status has no raftIndex: upgrade the CustomResourceDefinitions" };
-      return { state: status.logTrouble === undefined ? "Whole" : "Unreadable" };
+      return { state: judgeSnapshot(backup) };
     case "Failed":
-      if (reason === "VolumeEmpty") return { state: "Empty" };
       // The cause may also be a scratch volume or the store's. Skipping this member is safe either way, because the
       // final backup requires that the volumes that were read cover every write.
       if (reason === "Unschedulable" || reason === "JobNotStarted") return { state: "Unreadable" };
-      return { state: isUnreadableReason(reason) ? "Unreadable" : "Failed" };
+      return { state: judgeSnapshot(backup) };
     case "Completed":
     case "Running":
       return { state: reason === "FailedCreate" ? "Blocked" : "Pending" };

@@ -1,12 +1,10 @@
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
-import type { EtcdBackup } from "../../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestore } from "../../../types/restore/etcd-restore.ts";
 import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
 import type { MemberSnapshot } from "../../../plan/cluster/seeding/replacement.ts";
 import { type SnapshotRequest, survivorBackup } from "../../../resources/backup/requested-backup.ts";
-import { findCondition } from "../../../types/condition.ts";
-import { isUnreadableReason } from "../../../types/jobs/job-error-code.ts";
+import { judgeSnapshot } from "../../../types/backup/snapshot-verdict.ts";
 import { keyText } from "../../../kube/object-key.ts";
 import { recoveryId } from "../../../resources/backup/recovery-id.ts";
 
@@ -38,19 +36,13 @@ export function observeSnapshots(
     const snapshot = { name: backup.metadata.name, ordinal, fromVolume, revision, raftTerm, raftIndex, isSource };
     if (backup.spec.member !== desired.spec.member)
       return [{ ...snapshot, state: "Failed", message: "it is not a backup of that member" }];
-    const state = snapshotState(backup);
+    const state = judgeSnapshot(backup);
     const { name } = backup.spec.storeRef;
     if (state === "Pending" && !informers.stores.get(keyText({ namespace: metadata.namespace, name })))
       return [{ ...snapshot, state: "Failed", message: `EtcdBackupStore ${name} does not exist` }];
     return [{ ...snapshot, ...(clusterId !== undefined && { clusterId }), state, message }];
   };
   return [false, true].flatMap((fromVolume) => ordinals.flatMap((ordinal) => observe(ordinal, fromVolume)));
-}
-
-function snapshotState({ status }: EtcdBackup): MemberSnapshot["state"] {
-  if (status?.phase !== "Failed") return status?.phase === "Verified" ? "Verified" : "Pending";
-  const reason = findCondition(status.conditions, "Failed")?.reason;
-  return reason === "VolumeEmpty" ? "Empty" : isUnreadableReason(reason) ? "Unreadable" : "Failed";
 }
 
 /** Identifies a restore in place, once it has found its snapshot. */

@@ -1,7 +1,7 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import { timestamp, type ConditionUpdate } from "../../../types/condition.ts";
 import type { MemberStatus } from "../../../types/cluster/etcd-cluster-status.ts";
-import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
+import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import type { Decision } from "../decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { unhealthyPodMessage, hasFreshVolume, ordinalsWithoutPod } from "../member-pod.ts";
@@ -74,9 +74,9 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
     return { type, status: "False", reason: "QuorumLost", message };
   }
   const store = promotionObstacle(observation, best) === undefined ? "" : ", storeRef: {name: STORE}";
-  // A stopped member's volume may be newer, so a recovery through a store names a member only between two histories.
-  const member =
-    store === "" || dependsOnPartner(observation) || hasDiverged(observation) ? `member: ${best.name}, ` : "";
+  // A stopped member's volume may be newer, so a recovery through a store names a member only if it must.
+  const needsName = dependsOnPartner(observation) || hasDiverged(observation) || hasOwnCorruptAlarm(best.process);
+  const member = needsName ? `member: ${best.name}, ` : "";
   const sentences = [
     ...all.map((survivor) => describeSurvivor(observation, survivor, lostAt)),
     ...newerPartner(observation, best.process.revision),

@@ -1,5 +1,5 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
-import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
+import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import { memberDamage } from "../member-damage.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";

@@ -1,12 +1,10 @@
-import type { RunningMember } from "../../../types/cluster/running-member.ts";
-import { hexId, type HexId } from "../../../types/hex-id.ts";
+import { corruptMembers } from "../../../types/cluster/corrupt-alarm.ts";
+import type { HexId } from "../../../types/hex-id.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { isPassive } from "../make-decision.ts";
 
-/** An alarm as etcd's Status lists it. Protobuf's text format leaves out an ID of 0. */
-const CORRUPT_ALARM = /^(?:memberID:(\d+) +)?alarm:CORRUPT\b/;
 /** The ID in an alarm if the leader could not tell which member's data is wrong. */
 const UNKNOWN_MEMBER: HexId = "0";
 
@@ -26,16 +24,4 @@ export function disarmFormerAlarm(observation: Observation, decision: Decision):
     if (memberId !== undefined) return { ...decision, step: { kind: "DisarmCorrupt", memberId, ordinal } };
   }
   return decision;
-}
-
-/** Checks whether a CORRUPT alarm names this very member, whose data then differs from the others'. */
-export function hasOwnCorruptAlarm(member: RunningMember): boolean {
-  return corruptMembers(member).includes(member.memberId);
-}
-
-function corruptMembers({ errors }: RunningMember): readonly HexId[] {
-  return errors.flatMap((error) => {
-    const match = CORRUPT_ALARM.exec(error);
-    return match ? [hexId(BigInt(match[1] ?? 0))] : [];
-  });
 }

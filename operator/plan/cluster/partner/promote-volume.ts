@@ -1,5 +1,5 @@
 import { podName } from "../../../types/names.ts";
-import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
+import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import type { Decision } from "../decision.ts";
 import { failingPods } from "../status/failing-pods.ts";
 import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
@@ -67,7 +67,11 @@ export function promotableCopies(observation: Observation): readonly Pod[] {
  */
 export function beginPromotion(observation: Observation, { name, ordinal, process }: Pod): Decision {
   const behind = runningMembers(observation).filter(
-    (other) => other.ordinal !== ordinal && process.kind === "Running" && !isAhead(other.process, process),
+    (other) =>
+      other.ordinal !== ordinal &&
+      process.kind === "Running" &&
+      !isAhead(other.process, process) &&
+      !hasOwnCorruptAlarm(other.process),
   );
   const staying = behind.filter((other) => claimAt(observation, other.ordinal)?.terminating === false);
   const kept = usableSurvivors(observation).find((other) => behind.includes(other)) ?? staying[0];

@@ -1,3 +1,4 @@
+import { isStored } from "../../../types/backup/snapshot-verdict.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
 import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
@@ -18,7 +19,7 @@ import {
   newerDataMessage,
 } from "../lifecycle/survivors.ts";
 import { hasDiverged } from "../partner/site-members.ts";
-import { hasOwnCorruptAlarm } from "../membership/corrupt-alarms.ts";
+import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import { newestFirst } from "./member-snapshots.ts";
 import { plannedStop } from "../planned-stop.ts";
 import { replaceableClaims } from "../storage/volume-role.ts";
@@ -55,6 +56,7 @@ export function beginRecovery(observation: Observation): Decision | undefined {
       : blocked(observation, notSurvivorMessage(observation, recovery));
   const obstacle =
     (recovery.isInPlace ? promotionObstacle(observation, chosen) : recovery.imageProblem) ??
+    unnamedCorruptMember(recovery, chosen) ??
     newerMember(observation, recovery, chosen);
   if (obstacle !== undefined) return blocked(observation, obstacle);
   if (recovery.isInPlace) return awaitStarting(observation) ?? beginPromotion(observation, chosen);
@@ -63,6 +65,12 @@ export function beginRecovery(observation: Observation): Decision | undefined {
     awaitStarting(observation) ??
     stopForRecovery(observation, recovery, chosen)
   );
+}
+
+/** Data that may be wrong becomes the source only if a person names it. Every intact survivor would rank before it. */
+function unnamedCorruptMember({ member }: Recovery, { name, process }: Survivor): string | undefined {
+  if (member !== undefined || !hasOwnCorruptAlarm(process)) return undefined;
+  return `${name} has the CORRUPT alarm: get an intact member running or, to accept its data, set spec.recovery.member to ${name}`;
 }
 
 /** Describes a running member whose newer data a person has to decide on. */
@@ -126,7 +134,7 @@ function backUpRunningMembers(
       };
     if (backup.state === "Pending")
       return wait("Recovering", `${message}; EtcdBackup ${backup.name}: ${backup.message}`, RETRY_MS.pod, inFlight);
-    if (backup.state !== "Verified") {
+    if (!isStored(backup.state)) {
       const advice = isDamaged ? `${name} has damaged data: name an intact member, or salvage its volume` : retryAdvice;
       return blocked(observation, `EtcdBackup ${backup.name} failed (${backup.message}); ${advice}`);
     }

@@ -1,3 +1,4 @@
+import { isStored } from "../../../types/backup/snapshot-verdict.ts";
 import type { Decision } from "../decision.ts";
 import type { MemberSnapshot, RestoreRequest } from "./replacement.ts";
 import type { Observation } from "../observation.ts";
@@ -29,7 +30,7 @@ export function beginRestore(observation: Observation, decision: Decision): Deci
   // A damaged member refuses its snapshot, so only its volume is read.
   const running = survivors(observation).filter(({ ordinal }) => !memberDamage(observation, ordinal));
   const { snapshots, discardsData } = request;
-  if (discardsData || snapshots.some(({ state }) => state === "Verified")) return stopForRestore(observation, request);
+  if (discardsData || snapshots.some(({ state }) => isStored(state))) return stopForRestore(observation, request);
   // The EtcdRestore reports a pending backup, and fails with a failed one.
   const isAwaited = ({ ordinal, state }: MemberSnapshot): boolean =>
     state === "Pending" ? running.some((pod) => pod.ordinal === ordinal) : !memberDamage(observation, ordinal);

@@ -1,9 +1,11 @@
 import { compareSnapshots } from "../../../types/backup/snapshot-position.ts";
 import type { MemberSnapshot, Replacement } from "./replacement.ts";
 
-/** Lists the verified snapshots, the one with the newest data first. */
-export function newestFirst(snapshots: readonly MemberSnapshot[]): readonly MemberSnapshot[] {
-  return snapshots.filter(({ state }) => state === "Verified").toSorted((a, b) => compareSnapshots(b, a));
+/** Lists the whole snapshots, the one with the newest data first. The partial ones of `namedOrdinal` count too. */
+export function newestFirst(snapshots: readonly MemberSnapshot[], namedOrdinal?: number): readonly MemberSnapshot[] {
+  return snapshots
+    .filter(({ state, ordinal }) => state === "Whole" || (state === "Partial" && ordinal === namedOrdinal))
+    .toSorted((a, b) => compareSnapshots(b, a));
 }
 
 /** Finds the snapshot that the replacement has requested of a volume. */
@@ -16,6 +18,8 @@ export function lastCopyDoubt(replacement: Replacement, ordinal: number): string
   const { promotion, volumes } = replacement;
   if (promotion) return promotion.compared.includes(ordinal) ? undefined : "the failover could not compare it";
   const snapshot = volumeSnapshot(replacement, ordinal);
-  if (!volumes.includes(ordinal) || snapshot?.state === "Verified" || snapshot?.state === "Empty") return undefined;
-  return snapshot ? `it has no snapshot (EtcdBackup ${snapshot.name}: ${snapshot.message})` : "it has no snapshot";
+  if (!volumes.includes(ordinal) || snapshot?.state === "Whole" || snapshot?.state === "Empty") return undefined;
+  return snapshot
+    ? `it has no whole snapshot (EtcdBackup ${snapshot.name}: ${snapshot.message})`
+    : "it has no snapshot";
 }

@@ -117,9 +117,10 @@ function chooseSource(observation: Observation, replacement: Replacement, ordina
     const message = `restoring ${data} to ${claimName(cluster.name, ordinal)}`;
     return act(step, progressReason(replacement), message, bootstrapOperation(observation));
   };
-  const verified = replacement.cause === "Restore" ? [] : newestFirst(replacement.snapshots);
-  const survivor = verified.find(({ isSource }) => isSource)?.ordinal;
-  const [newest, own] = [verified[0], verified.find((snapshot) => snapshot.ordinal === survivor)];
+  if (replacement.cause === "Restore") return choose(undefined);
+  const survivor = replacement.snapshots.find(({ isSource }) => isSource)?.ordinal;
+  const sources = newestFirst(replacement.snapshots, recovery?.member === undefined ? undefined : survivor);
+  const [newest, own] = [sources[0], sources.find((snapshot) => snapshot.ordinal === survivor)];
   if (!newest || !own || compareSnapshots(newest, own) <= 0) return choose(own);
   if (recovery?.member === undefined) return choose(newest);
   const newer = podName(cluster.name, newest.ordinal);

@@ -1,3 +1,4 @@
+import type { SnapshotVerdict } from "../../../types/backup/snapshot-verdict.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import type { SeedingStatus } from "../../../types/cluster/seeding-schema.ts";
 
@@ -55,8 +56,7 @@ export interface MemberSnapshot {
   readonly name: string;
   readonly ordinal: number;
   readonly fromVolume: boolean;
-  /** Empty and Unreadable are failures of the volume. Failed is any other failure, such as the store's. */
-  readonly state: "Pending" | "Verified" | "Empty" | "Unreadable" | "Failed";
+  readonly state: SnapshotVerdict;
   readonly clusterId?: HexId;
   /** The revision, and the term and index of the last log entry. All are 0 until the snapshot is stored. */
   readonly revision: number;

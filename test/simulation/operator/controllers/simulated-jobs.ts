@@ -236,7 +236,7 @@ export class SimulatedJobs {
     const [store, key] = [flag("store"), flag("key")];
     const data = this.#readSource(command, lastClaimName(volumes));
     if (data.error) return data;
-    const { raft, history, ...fields } = data;
+    const { raft, history, claimUid, ...fields } = data;
     const time = new Date(this.#nowMs()).toISOString();
     const manifest = uploadResult({
       key,
@@ -254,7 +254,7 @@ export class SimulatedJobs {
       ...(flag("ancestors") && { ancestors: JSON.parse(flag("ancestors")) }),
       ...fields,
     });
-    this.stores.snapshots.set(key, { store, manifest, history, raft });
+    this.stores.snapshots.set(key, { store, manifest, history, raft, claimUid });
     this.snapshotsUploaded++;
     return manifest;
   }
@@ -287,14 +287,17 @@ export class SimulatedJobs {
     return jobFailure("NoHealthyMember", "no member has provided a snapshot");
   }
 
-  /** The snapshot of a volume has the whole log. */
+  /** The snapshot of a volume has the whole log, unless that is torn. */
   #readVolume(claim: string) {
     const disk = this.#members.disks.get(this.#objects.find("claims", claim)?.metadata.uid);
     const code = this.volumeFailure ?? (disk?.isUnreadable ? "VolumeUnreadable" : undefined);
     if (code !== undefined) return jobFailure(code, "block 7 is bad");
     if (!disk?.raft) return jobFailure("VolumeEmpty", "the volume has no data");
-    const { term: raftTerm, index: raftIndex } = lastEntry(disk);
-    return { raft: disk.raft, history: disk.history ?? [], endpoint: `${VOLUME_SCHEME}${claim}`, raftTerm, raftIndex };
+    const { raft, claimUid, history: all = [], tornWrites } = disk;
+    const history = all.slice(0, Math.max(0, all.length - (tornWrites ?? 0)));
+    const { term: raftTerm, index: raftIndex } = lastEntry({ ...disk, history });
+    const trouble = tornWrites !== undefined && { logTrouble: "its log is torn" };
+    return { raft, history, claimUid, endpoint: `${VOLUME_SCHEME}${claim}`, raftTerm, raftIndex, ...trouble };
   }
 }
 

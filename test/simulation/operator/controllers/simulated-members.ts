@@ -37,6 +37,8 @@ export interface Disk {
   logTerm?: number;
   /** Whether Jobs fail to read the volume. */
   isUnreadable?: boolean;
+  /** How many of the last writes a Job's snapshot lacks. With 0 it has them all, but they may be wrong. */
+  tornWrites?: number;
   /** The snapshot that a Job has restored to the volume. Its data takes effect with the permit. */
   snapshot?: { readonly history: readonly number[] };
   /** Whether the member has found that it has writes that its primary lacks. */
@@ -106,6 +108,7 @@ const FIELDS_OF_REPLACED_DATA = [
   "unappliedEntries",
   "logTerm",
   "isUnreadable",
+  "tornWrites",
 ];
 /** A member whose image has this string in its name ignores the hold in its permit, as the last release does. */
 export const IMAGE_WITHOUT_HOLD = "nohold";

@@ -15,7 +15,7 @@ export const jobFailure = (code, message) => ({
 
 /** Simulates the backup stores. Each snapshot in them is verified, and holds exactly the data that its Job has read. */
 export class SimulatedStores {
-  /** By key: the URL of the snapshot's `store`, its `manifest`, its `history`, and the `raft` that it comes from. */
+  /** By key: the URL of the snapshot's `store`, its `manifest`, its `history`, and the `raft` and any `claimUid` that it comes from. */
   snapshots = new Map();
   /** The state of each store that is "Down" or "Full", by URL. A full store can still be read. */
   outages = new Map();

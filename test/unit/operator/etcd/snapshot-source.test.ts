@@ -15,6 +15,7 @@ interface FakeMember {
   readonly raftIndex?: bigint;
   readonly isLearner?: boolean;
   readonly isUnhealthy?: boolean;
+  readonly errors?: string[];
 }
 
 function startMember({
@@ -24,10 +25,11 @@ function startMember({
   raftIndex = 10n,
   isLearner = false,
   isUnhealthy = false,
+  errors = [],
 }: FakeMember) {
   const handlers: FakeHandlers = {
     maintenance: {
-      status: () => ({ header: { clusterId, memberId: id }, leader, raftIndex, isLearner, version: "3.6.16" }),
+      status: () => ({ header: { clusterId, memberId: id }, leader, raftIndex, isLearner, errors, version: "3.6.16" }),
     },
     kv: {
       range: () => {
@@ -48,6 +50,18 @@ async function findSources(members: readonly FakeMember[], preference: SourcePre
 }
 
 const ids = (sources: Awaited<ReturnType<typeof findSources>>) => sources.map(({ memberId }) => memberId);
+
+test("the snapshot of a member that the CORRUPT alarm names may be wrong, and another member's may not", async () => {
+  const errors = ["memberID:2 alarm:CORRUPT "];
+  const sources = await findSources(
+    [
+      { id: 2n, errors },
+      { id: 1n, errors },
+    ],
+    "AllowWithoutQuorum",
+  );
+  expect(sources.map(({ logTrouble }) => logTrouble)).toEqual([expect.stringContaining("CORRUPT"), undefined]);
+});
 
 test("orders followers by Raft index, and puts the leader last unless it is preferred", async () => {
   const members = [{ id: 1n, raftIndex: 30n }, { id: 2n }, { id: 3n, raftIndex: 20n }];

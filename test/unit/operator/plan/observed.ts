@@ -126,7 +126,7 @@ export function snapshot(ordinal, fields = {}) {
     name: `v${ordinal}`,
     ordinal,
     fromVolume: true,
-    state: "Verified",
+    state: "Whole",
     clusterId: "c1",
     revision: 7,
     raftTerm: 2,

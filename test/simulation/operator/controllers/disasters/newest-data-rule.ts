@@ -7,11 +7,14 @@ import { acknowledged } from "./volume-log.ts";
  */
 export function checkNewestData({ site, recovery, isPromoted, source, formerVolumes }, snapshots) {
   if (!recovery || isPromoted) return;
+  const { endpoint, logTrouble, backupName } = source.manifest;
+  if (logTrouble && !endpoint.endsWith(`data-${recovery.member}`))
+    throw new BrokenRule("partial source", `${site} continues from ${backupName}, which no person has named`);
   const attempt = attemptOf(source);
-  const read = [...snapshots.values()].filter((snapshot) => attemptOf(snapshot) === attempt);
+  const read = [...snapshots.values()].filter((each) => attemptOf(each) === attempt && !each.manifest.logTrouble);
   const givenUp = formerVolumes.find(({ pod }) => recovery.member !== undefined && pod === recovery.insteadOf);
   const accounted = new Set([source, givenUp ?? {}].flatMap(acknowledged));
-  const readable = recovery.insteadOf === undefined ? formerVolumes.filter(({ isUnreadable }) => !isUnreadable) : [];
+  const readable = recovery.insteadOf === undefined ? formerVolumes.filter(isIntact) : [];
   // The logs of two histories cannot be compared.
   for (const { manifest, pod, history } of [...read, ...readable].filter(({ raft }) => raft === source.raft)) {
     const missing = acknowledged({ history }).filter((write) => !accounted.has(write));
@@ -22,6 +25,10 @@ export function checkNewestData({ site, recovery, isPromoted, source, formerVolu
       `${choice}, although ${manifest?.backupName ?? pod} has the writes ${missing.join()}`,
     );
   }
+}
+
+function isIntact({ isUnreadable, tornWrites }) {
+  return !isUnreadable && tornWrites === undefined;
 }
 
 function attemptOf({ manifest }) {

@@ -30,6 +30,11 @@ export class ReplacedDataRule {
     for (const volume of removed) {
       const seed = this.#lastSeed(volume.site);
       if (seed?.discards && volume.incarnation !== seed.incarnation) continue;
+      if (this.#isSavedPartly(volume))
+        throw new BrokenRule(
+          "partial snapshot",
+          `the volume of ${volume.pod} is gone, although its snapshot is partial`,
+        );
       for (const write of acknowledged(volume)) if (!onVolumes.has(write)) this.#replaced.set(write, seed);
     }
     const stored = new Set([...this.#snapshots.values()].flatMap(acknowledged));
@@ -63,6 +68,10 @@ export class ReplacedDataRule {
       if (!hasBegun && !(environment.jobs.stores.outages.has(store) && this.#moves.primaryOf(site)))
         this.#moves.restoresWithoutStore.delete(uid);
     }
+  }
+
+  #isSavedPartly({ claimUid }) {
+    return this.#snapshots.values().some((snapshot) => snapshot.claimUid === claimUid && snapshot.manifest.logTrouble);
   }
 
   #lastSeed(site) {

@@ -93,7 +93,8 @@ export class ReplacementCourse extends DisasterCourse {
     for (let count = 2 + this.#random.below(4); count > 0; count--) {
       const move = this.#pick(EVENTS);
       const isMemberMove = ["stopPod", "breakVolume"].includes(move);
-      await this.play(move, isMemberMove ? [this.site, this.#ordinal()] : [primary], move === "backUp" ? 8 : 2);
+      const args = isMemberMove ? [this.site, this.#ordinal()] : [primary];
+      await this.play(move === "breakVolume" ? this.#pick(VOLUME_FAULTS) : move, args, move === "backUp" ? 8 : 2);
       await this.play("write", [primary], 1);
     }
   }
@@ -169,6 +170,7 @@ export class ReplacementCourse extends DisasterCourse {
 const PROCEDURE_ROUNDS = 50;
 const MAX_ATTEMPTS = 6;
 const EVENTS = ["backUp", "toggleArchiver", "compact", "stopPod", "stopLeader", "breakVolume"];
+const VOLUME_FAULTS = ["breakVolume", "tearLog", "corruptVolume"];
 const SOURCES = ["First", "First", "Latest", "Archive"];
 const REPLACED_DATA = ["Save", "Save", "Save", "SaveElsewhere", "Discard"];
 const MISHAPS = ["wait", "wait", "breakStore", "breakStore", "breakVolume", "loseDisk", "withdraw", "cancelRestores"];

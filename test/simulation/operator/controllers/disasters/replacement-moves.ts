@@ -63,9 +63,17 @@ export class ReplacementMoves extends DisasterMoves {
 
   /** Makes a volume unreadable for Jobs. */
   breakVolume(name, ordinal) {
-    const claim = this.#simulation.objects.find("claims", `data-${name}-${ordinal}`);
-    const disk = this.#simulation.members.disks.get(claim?.metadata.uid);
-    return disk?.raft !== undefined && Object.assign(disk, { isUnreadable: true });
+    return this.#changeDisk(name, ordinal, { isUnreadable: true });
+  }
+
+  /** Makes a volume's snapshots lack its last writes. */
+  tearLog(name, ordinal) {
+    return this.#changeDisk(name, ordinal, { tornWrites: 2 });
+  }
+
+  /** Makes a volume's snapshots say that its data may be wrong. */
+  corruptVolume(name, ordinal) {
+    return this.#changeDisk(name, ordinal, { tornWrites: 0 });
   }
 
   /** Deletes the kept copies, as their runbook says. */
@@ -141,6 +149,12 @@ export class ReplacementMoves extends DisasterMoves {
     return (
       isNamed && this.#newerMember(name) !== undefined && this.#patchRecovery(name, { member: null, insteadOf: null })
     );
+  }
+
+  #changeDisk(name, ordinal, fields) {
+    const claim = this.#simulation.objects.find("claims", `data-${name}-${ordinal}`);
+    const disk = this.#simulation.members.disks.get(claim?.metadata.uid);
+    return disk?.raft !== undefined && Object.assign(disk, fields);
   }
 
   #newerMember(name) {

@@ -203,11 +203,6 @@ test.each([
 test.each([
   ["the longest log", [verified(2, 60), verified(2, 70), verified(2, 65)], [1]],
   ["the later term, and a longer log of an earlier one", [verified(2, 90), verified(3, 70), verified(3, 65)], [1, 0]],
-  [
-    "a log with a problem, and the best sound one",
-    [verified(2, 60), verified(2, 70, { logTrouble: "torn" }), verified(2, 65)],
-    [1, 2],
-  ],
   ["the data of each cluster ID", [verified(2, 60), verified(2, 50, { clusterID: "c0" }), verified(2, 65)], [2, 1]],
   ["the only volume with data", [failed("VolumeEmpty"), failed("VolumeEmpty"), verified(2, 65)], [2]],
 ])("rejoin keeps a snapshot of %s, and ends with the command that restores it", async (_title, volumes, kept) => {
@@ -235,10 +230,11 @@ test("a kept copy gets its own snapshot, even if its log is shorter", async () =
 });
 
 test.each([
-  ["StoreFull", BOTH_WAYS],
-  ["VolumeUnreadable", /kubectl delete pvc data-east-1.*--discard-writes/],
-])("if a volume's backup fails with %s, every volume stays", async (reason, advice) => {
-  failOver()["data-east-1"] = failed(reason);
+  ["fails with StoreFull", failed("StoreFull"), BOTH_WAYS],
+  ["fails with VolumeUnreadable", failed("VolumeUnreadable"), /kubectl delete pvc data-east-1.*--discard-writes/],
+  ["is partial", verified(2, 70, { logTrouble: "torn", message: "torn" }), /torn.*kubectl delete pvc data-east-1/],
+])("if a volume's backup %s, every volume stays", async (_, result, advice) => {
+  failOver()["data-east-1"] = result;
   addClaim(1);
   const { code, stderr } = await run(`${REJOIN} --yes`);
   expect([code, stderr, claims().length, east.cluster.spec.paused]).toEqual([

@@ -272,6 +272,11 @@ test.each([
   },
 );
 
+test("a failover keeps the volume of a member with the CORRUPT alarm, even if that is behind", () => {
+  const pods = [cutOff(0), cutOff(1, { memberId: "1", errors: ["memberID:1 alarm:CORRUPT"] })];
+  expect(plan(failingOver(pods, { claims: claims(2) })).step.promotion).toEqual({ ordinal: 0, compared: [] });
+});
+
 test.each([
   ["has the standby's data", {}, copyPod(1), "DeleteClaim"],
   ["belongs to another cluster", { isOwned: false }, copyPod(1), "EndReplacement"],

@@ -160,6 +160,16 @@ test.each([
   expect(plan(recovering(request, newer))).toMatchObject({ reason, message: expect.stringMatching(message) });
 });
 
+test("a survivor with the CORRUPT alarm is the source only if it is named, and its volume is read", () => {
+  const process = running(2, { healthy: false, lastEntry, memberId: "2", errors: ["memberID:2 alarm:CORRUPT"] });
+  const pods = [waiting(0, "Empty"), waiting(1, "Empty"), pod(2, { process })];
+  const snapshots = [{ ...BACKUP, state: "Partial" }];
+  const [unnamed, named] = [undefined, "x-2"].map((member) => ({ ...recovering({ member, snapshots }), pods }));
+  expect(plan(unnamed)).toMatchObject({ reason: "RecoveryBlocked", message: expect.stringContaining("member to x-2") });
+  expect(recoveryPossible(unnamed, plan(unnamed)).message).toContain("{member: x-2, ");
+  expect(plan(named).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [2] });
+});
+
 test("an operation keeps its phase while a survivor is backed up, in case the quorum returns", () => {
   const operation = { type: "Rollout", phase: "DeletePod", target: "x-1", startedMs: NOW_MS, attempt: 1 };
   const observation = { ...recovering({ snapshots: [] }), recorded: { clusterId: "c1", operation } };

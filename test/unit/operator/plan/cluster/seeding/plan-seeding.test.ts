@@ -179,7 +179,7 @@ test.each([
   ],
   [
     "then records every volume but a kept copy",
-    trial("Verified"),
+    trial("Whole"),
     { claims: [claim(0), claim(2), claim(3, { isKept: true })] },
     { kind: "BeginReplacement", volumes: [0, 2] },
   ],

@@ -6,6 +6,7 @@ const VOLUMES = [0, 1, 2];
 const backUp = (ordinal) => ({ kind: "BackUpSurvivor", ordinal, purpose: "Replacement" });
 const choose = (ordinal, backup) => ({ kind: "ChooseSource", ordinal, backup });
 const failed = (ordinal, state) => snapshot(ordinal, { state, revision: 0, raftTerm: 0, raftIndex: 0 });
+const PARTIAL = { state: "Partial", raftIndex: 20 };
 const SOURCE = snapshot(0, { name: "running", fromVolume: false, isSource: true });
 
 /** Plans a replacement whose pods have stopped. */
@@ -31,6 +32,7 @@ describe("before a restore overwrites a volume", () => {
     ["it needs none if the data is discarded", { volumes: [] }, {}, choose(0)],
     ["it needs none of a deleted claim", {}, { claims: [claim(0, { terminating: true }), claim(1)] }, choose(0)],
     ["it passes over an unreadable one", { snapshots: [failed(0, "Unreadable")] }, {}, backUp(1)],
+    ["it passes over one whose snapshot is partial", { snapshots: [snapshot(0, PARTIAL)] }, {}, backUp(1)],
     [
       "it passes over a kept copy",
       { snapshots: [snapshot(1)] },
@@ -95,6 +97,9 @@ describe("a recovery", () => {
       choose(0, "v0"),
     ],
     ["takes the newest data", NEWER, {}, choose(0, "v1")],
+    ["takes no partial snapshot", NEWER.with(2, snapshot(2, PARTIAL)), {}, choose(0, "v1")],
+    ["takes none of the survivor either", NEWER.with(0, snapshot(0, PARTIAL)), {}, choose(1, "v1")],
+    ["takes that of a named member", NEWER.with(0, snapshot(0, PARTIAL)), { member: "x-0" }, choose(1, "v0")],
     ["prefers a later term to a longer log", NEWER.with(2, snapshot(2, { raftTerm: 3 })), {}, choose(0, "v2")],
     [
       "ignores the log of an earlier cluster",
@@ -135,6 +140,8 @@ describe("while the new data serves", () => {
     ["it is deleted afterwards", [snapshot(1)], {}, { kind: "DeleteClaim", ordinal: 1 }],
     ["it is kept if the store fails", [failed(1, "Failed")], {}, keep],
     ["it is kept if it is unreadable", [failed(1, "Unreadable")], {}, keep],
+    ["it is kept if its snapshot is partial", [snapshot(1, PARTIAL)], {}, keep],
+    ["a partial snapshot replaces no other", [snapshot(0), snapshot(1, PARTIAL)], { claims: [SEED] }, end("v0")],
     ["it is kept if its backup is refused", [], REFUSED, keep],
     [
       "the cluster grows only once it is gone",
