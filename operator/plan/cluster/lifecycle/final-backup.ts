@@ -1,3 +1,4 @@
+import { compareLogs } from "../../../types/backup/snapshot-position.ts";
 import { SNAPSHOT_JOB_DEADLINE_SECONDS } from "../../../types/jobs/job-deadline.ts";
 import { claimName } from "../../../types/names.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
@@ -60,9 +61,7 @@ function chooseVolume(observation: Observation, deletion: Deletion): FinalBackup
   const claims = observation.claims.filter(
     ({ isOwned, terminating, ordinal }) => isOwned && !terminating && !holdsEarlierCopy(observation, ordinal),
   );
-  const best = volumeBackups
-    .filter(({ state }) => state === "Whole")
-    .toSorted((a, b) => b.raftTerm - a.raftTerm || b.raftIndex - a.raftIndex)[0];
+  const best = volumeBackups.filter(({ state }) => state === "Whole").toSorted((a, b) => compareLogs(b, a))[0];
   if (best && coversEveryWrite(observation, claims, volumeBackups)) {
     if (best.ordinal === undefined) return failed(`EtcdBackup ${best.name} names no pod of this cluster`);
     return requestBackup(observation, deletion, { kind: "FinalBackup", ordinal: best.ordinal, purpose: "Final" });

@@ -1,3 +1,4 @@
+import { compareSnapshots, containsLog, type SnapshotPosition } from "../../../types/backup/snapshot-position.ts";
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import { memberDamage } from "../member-damage.ts";
@@ -23,9 +24,8 @@ export function survivors(observation: Observation): readonly Survivor[] {
 }
 
 /**
- * Lists the running voters and learners, the most up-to-date one first. Their logs are compared as in an election (Raft
- * thesis 3.6.1). The commit indexes break a tie. A member's current term comes last, because a later term alone does not
- * imply newer data.
+ * Lists the running voters and learners, the most up-to-date one first. The commit indexes break a tie of the logs. A
+ * member's current term comes last, because a later term alone does not imply newer data.
  */
 export function runningMembers(observation: Observation): readonly Survivor[] {
   const { pods, partner } = observation;
@@ -34,17 +34,29 @@ export function runningMembers(observation: Observation): readonly Survivor[] {
   const candidates = diverged.length > 0 ? pods.filter(({ name }) => diverged.includes(name)) : pods;
   const running = candidates.filter((pod): pod is Survivor => pod.process.kind === "Running" && !pod.terminating);
   return running.toSorted(
-    ({ process: a }, { process: b }) => compareLogs(b, a) || b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm,
+    ({ process: a }, { process: b }) => compareMembers(b, a) || b.raftIndex - a.raftIndex || b.raftTerm - a.raftTerm,
   );
 }
 
-/** Checks whether a member has writes or log entries that another one lacks. */
+/** Checks whether a member has newer data than another one. */
 export function isAhead(member: RunningMember, other: RunningMember): boolean {
-  return member.revision > other.revision || compareLogs(member, other) > 0;
+  return compareMembers(member, other) > 0;
 }
 
-function compareLogs({ lastEntry: a }: RunningMember, { lastEntry: b }: RunningMember): number {
-  return a && b ? a.term - b.term || a.index - b.index : 0;
+/** Checks whether a member has every write of another one. A log that ends in a later term may have replaced entries. */
+export function hasAllWritesOf(member: RunningMember, other: RunningMember): boolean {
+  if (member.lastEntry && other.lastEntry && containsLog(positionOf(member), positionOf(other))) return true;
+  return !isAhead(other, member) && member.revision >= other.revision;
+}
+
+/** A member that has started between two probes has not reported its log yet. Only its commits are known. */
+function compareMembers(a: RunningMember, b: RunningMember): number {
+  if (a.lastEntry && b.lastEntry) return compareSnapshots(positionOf(a), positionOf(b));
+  return a.raftIndex - b.raftIndex || a.revision - b.revision;
+}
+
+function positionOf({ clusterId, revision, lastEntry }: RunningMember): SnapshotPosition {
+  return { clusterId, revision, raftTerm: lastEntry?.term ?? 0, raftIndex: lastEntry?.index ?? 0 };
 }
 
 /** Checks whether enough voters are running to elect a leader, in which case no data is lost. */

@@ -2,7 +2,7 @@ import { podName } from "../../../types/names.ts";
 import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import type { Decision } from "../decision.ts";
 import { failingPods } from "../status/failing-pods.ts";
-import { isAhead, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
+import { hasAllWritesOf, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
@@ -70,7 +70,7 @@ export function beginPromotion(observation: Observation, { name, ordinal, proces
     (other) =>
       other.ordinal !== ordinal &&
       process.kind === "Running" &&
-      !isAhead(other.process, process) &&
+      hasAllWritesOf(process, other.process) &&
       !hasOwnCorruptAlarm(other.process),
   );
   const staying = behind.filter((other) => claimAt(observation, other.ordinal)?.terminating === false);

@@ -272,6 +272,17 @@ test.each([
   },
 );
 
+test.each([
+  ["the same term", 2, { compared: [1], keptOrdinal: 1 }],
+  ["an earlier term", 1, { compared: [] }],
+])("the longer log wins over a higher revision, whose log ends in %s", (_, term, volumes) => {
+  const pods = [
+    cutOff(0, { revision: 85, lastEntry: { index: 100, term: 2 } }),
+    cutOff(1, { revision: 90, lastEntry: { index: 95, term } }),
+  ];
+  expect(plan(failingOver(pods, { claims: claims(2) })).step.promotion).toEqual({ ordinal: 0, ...volumes });
+});
+
 test("a failover keeps the volume of a member with the CORRUPT alarm, even if that is behind", () => {
   const pods = [cutOff(0), cutOff(1, { memberId: "1", errors: ["memberID:1 alarm:CORRUPT"] })];
   expect(plan(failingOver(pods, { claims: claims(2) })).step.promotion).toEqual({ ordinal: 0, compared: [] });

@@ -156,7 +156,8 @@ test.each([
     /insteadOf to x-1/,
   ],
 ])("a running member has newer data, and %s", (_, request, report, reason, message) => {
-  const newer = pod(1, { process: running(1, { healthy: false, isLearner: true, revision: 9, lastEntry, ...report }) });
+  const data = { revision: 9, lastEntry: { index: 12, term: 2 } };
+  const newer = pod(1, { process: running(1, { healthy: false, isLearner: true, ...data, ...report }) });
   expect(plan(recovering(request, newer))).toMatchObject({ reason, message: expect.stringMatching(message) });
 });
 
