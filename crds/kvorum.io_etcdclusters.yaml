@@ -2348,9 +2348,9 @@ spec:
                       maxLength: 63
                     insteadOf:
                       type: string
-                      description: If another pod has newer data than member, or its backup fails, the recovery waits until this field names that pod.
+                      description: If another pod has newer data than member, or its backup fails, the recovery waits until this field names that pod. Separate several pods with commas.
                       minLength: 1
-                      maxLength: 63
+                      maxLength: 512
                     quorumLostAt:
                       type: string
                       format: date-time

@@ -9,8 +9,11 @@ import type { Session } from "./session.ts";
 /** The flags of the commands that write `spec.recovery`. */
 export interface RecoveryFlags extends ChangeFlags {
   readonly member?: string;
+  readonly insteadOf?: string;
   readonly store?: string;
 }
+
+export const INSTEAD_OF_HELP = "continue although these pods, separated by commas, may have newer data";
 
 /** Whose data a recovery keeps. Without `member`, the operator takes the newest. */
 export interface RecoveryChoice {
@@ -46,9 +49,9 @@ function nextAttempt({ spec, status }: EtcdCluster, choice: RecoveryChoice, stor
   const previous = spec.recovery;
   if (!previous || previous.quorumLostAt !== status?.quorumLostAt) return 1;
   const isAnswer =
-    choice.member === undefined
-      ? previous.member !== undefined
-      : choice.member === previous.member && choice.insteadOf !== undefined && choice.insteadOf !== previous.insteadOf;
+    choice.member === previous.member
+      ? choice.insteadOf !== undefined && choice.insteadOf !== previous.insteadOf
+      : choice.member === undefined;
   return isAnswer && store === previous.storeRef?.name ? previous.attempt : previous.attempt + 1;
 }
 

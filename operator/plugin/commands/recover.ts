@@ -6,16 +6,12 @@ import { addChangeFlags, makeChange, type Change } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { requireActive, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
-import { chooseSurvivor, recoveryChange, type RecoveryFlags } from "../recovery-request.ts";
+import { chooseSurvivor, INSTEAD_OF_HELP, recoveryChange, type RecoveryFlags } from "../recovery-request.ts";
 import { printAftermath, standbyConsequence } from "../replaced-data.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { ownFlags } from "../standby/failover-advice.ts";
 import { unseenPartner } from "../standby/unseen-partner.ts";
 import { warnIfStale } from "../status/stale-status.ts";
-
-interface Flags extends RecoveryFlags {
-  readonly insteadOf?: string;
-}
 
 const NEWER_DATA_ADVICE =
   "If another member has newer data, repeat this command without --member to keep that data, or name that member in --instead-of";
@@ -30,11 +26,9 @@ export function addRecover(program: Command, open: OpenSession): void {
       "--member <pod>",
       "the survivor whose data is kept (default: the one with the newest data, even if it is down)",
     )
-    .option("--instead-of <pod>", "keep the data of --member although this pod has newer data")
+    .option("--instead-of <pods>", INSTEAD_OF_HELP)
     .option("--store <name>", STORE_HELP);
-  addChangeFlags(command).action(async (name: string, flags: Flags) => {
-    if (flags.insteadOf !== undefined && flags.member === undefined)
-      throw new PluginError("--instead-of names the pod whose newer data is given up: add --member, or remove it");
+  addChangeFlags(command).action(async (name: string, flags: RecoveryFlags) => {
     const session = await open();
     const cluster = await session.cluster(name);
     const isStopped = isBlockedAfterStop(cluster);
@@ -56,7 +50,7 @@ function isBlocked(status: EtcdCluster["status"]): boolean {
   return findCondition(status?.conditions, "Ready")?.reason === "RecoveryBlocked";
 }
 
-async function newRequest(session: Session, cluster: EtcdCluster, flags: Flags): Promise<Change> {
+async function newRequest(session: Session, cluster: EtcdCluster, flags: RecoveryFlags): Promise<Change> {
   const { name } = cluster.metadata;
   const survivor = chooseSurvivor(cluster, flags.member);
   // A survivor without a running member is a copy that a failover has kept.
@@ -76,7 +70,7 @@ async function newRequest(session: Session, cluster: EtcdCluster, flags: Flags):
   return { ...recoveryChange(session, cluster, choice, store), dataLossWarning: lines.join("\n") };
 }
 
-async function amendment(session: Session, cluster: EtcdCluster, flags: Flags): Promise<Change> {
+async function amendment(session: Session, cluster: EtcdCluster, flags: RecoveryFlags): Promise<Change> {
   const { metadata, spec, status } = cluster;
   const store = await chooseStore(session, metadata.name, flags.store ?? spec.recovery?.storeRef?.name);
   const lines = [
@@ -86,13 +80,19 @@ async function amendment(session: Session, cluster: EtcdCluster, flags: Flags): 
   return { ...recoveryChange(session, cluster, flags, store), dataLossWarning: lines.join("\n") };
 }
 
-function describeChoice({ member, insteadOf }: Flags): string {
-  if (member === undefined) return "It reads the volumes of stopped members too, and keeps the newest data.";
+function describeChoice({ member, insteadOf }: RecoveryFlags): string {
+  const newest = "It reads the volumes of stopped members too, and keeps the newest data";
+  if (member === undefined) return `${newest}${insteadOf === undefined ? "" : `, even if it cannot use ${insteadOf}`}.`;
   if (insteadOf === undefined) return `It stops if another member has newer data than ${member}.`;
   return `It keeps the data of ${member}. The newer writes of ${insteadOf} stay only in a backup, or on its kept volume.`;
 }
 
-async function withAdvice(session: Session, name: string, change: Change, { member }: Flags): Promise<Progress> {
+async function withAdvice(
+  session: Session,
+  name: string,
+  change: Change,
+  { member }: RecoveryFlags,
+): Promise<Progress> {
   const progress = await change.progress();
   const { state, message } = progress;
   if (state === "Running") return progress;

@@ -124,9 +124,9 @@ const RECOVERY = {
     insteadOf: {
       type: "string",
       description:
-        "If another pod has newer data than member, or its backup fails, the recovery waits until this field names that pod.",
+        "If another pod has newer data than member, or its backup fails, the recovery waits until this field names that pod. Separate several pods with commas.",
       minLength: 1,
-      maxLength: 63,
+      maxLength: 512,
     },
     quorumLostAt: {
       type: "string",

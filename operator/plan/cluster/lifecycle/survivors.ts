@@ -66,12 +66,3 @@ export function majoritySurvives(observation: Observation): boolean {
   // Either count may be too small: lost members may have no pods, and the status may not record the newest voter yet.
   return survivors(observation).length > Math.max(size, observation.recorded.voters ?? 0) / 2;
 }
-
-type MemberData = { readonly name: string; readonly revision: number };
-
-/** Shows a person both members, and how to choose between them. */
-export function newerDataMessage(newer: MemberData, named: MemberData): string {
-  const cause = `${newer.name} (revision ${String(newer.revision)}) has newer data than ${named.name} (revision ${String(named.revision)})`;
-  const insist = `to continue with ${named.name} anyway, set spec.recovery.insteadOf to ${newer.name}`;
-  return `${cause}: remove spec.recovery.member to continue with the newest data; ${insist}`;
-}

@@ -4,23 +4,17 @@ import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
 import { areMembersResuming } from "../membership/quorum-lost.ts";
 import { memberDamage } from "../member-damage.ts";
-import { claimAt, unhealthyPodMessage } from "../member-pod.ts";
+import { unhealthyPodMessage } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { mayHaveQuorum } from "../quorum.ts";
 import { beginPromotion, promotableCopies, promotionObstacle } from "../partner/promote-volume.ts";
 import type { Recovery } from "./replacement.ts";
-import {
-  type Survivor,
-  isAhead,
-  majoritySurvives,
-  runningMembers,
-  survivors,
-  newerDataMessage,
-} from "../lifecycle/survivors.ts";
+import { type Survivor, majoritySurvives, runningMembers, survivors } from "../lifecycle/survivors.ts";
 import { hasDiverged } from "../partner/site-members.ts";
 import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import { newestFirst } from "./member-snapshots.ts";
+import { giveUpAdvice, isGivenUp, membersToGiveUp, newerDataMessage } from "./newer-data.ts";
 import { plannedStop } from "../planned-stop.ts";
 import { replaceableClaims } from "../storage/volume-role.ts";
 
@@ -74,33 +68,20 @@ function unnamedCorruptMember({ member }: Recovery, { name, process }: Survivor)
 }
 
 /** Describes a running member whose newer data a person has to decide on. */
-function newerMember(
-  observation: Observation,
-  { member, insteadOf, isInPlace }: Recovery,
-  chosen: Survivor,
-): string | undefined {
-  if (insteadOf !== undefined && member !== undefined) return undefined;
-  if (member === undefined && !isInPlace && hasDiverged(observation))
+function newerMember(observation: Observation, recovery: Recovery, chosen: Survivor): string | undefined {
+  if (recovery.member === undefined && !recovery.isInPlace && hasDiverged(observation))
     return "the members may have two histories, whose logs cannot be compared: set spec.recovery.member";
-  for (const { name, ordinal, process } of runningMembers(observation)) {
-    if (!isAhead(process, chosen.process)) continue;
-    const isDamaged = memberDamage(observation, ordinal) !== undefined;
-    const isSuspect = isDamaged || hasOwnCorruptAlarm(process);
-    // A person has given up that volume, or the promotion keeps it.
-    if (
-      isDamaged ? claimAt(observation, ordinal)?.terminating !== false : isInPlace && (isSuspect || process.isLearner)
-    )
-      continue;
-    const insist = `set spec.recovery.member to ${chosen.name} and spec.recovery.insteadOf to ${name}`;
-    if (isSuspect)
-      return `${name} has writes that ${chosen.name} lacks, but its data may be wrong: to continue without them, ${insist}`;
-    if (member !== undefined)
-      return newerDataMessage(
-        { name, revision: process.revision },
-        { name: member, revision: chosen.process.revision },
-      );
-  }
-  return undefined;
+  const open = membersToGiveUp(observation, recovery, chosen).filter(({ name }) => !isGivenUp(recovery, name));
+  if (!open[0]) return undefined;
+  const { name, ordinal, process } = open[0];
+  const insist = giveUpAdvice(
+    recovery,
+    open.map((pod) => pod.name),
+  );
+  if (memberDamage(observation, ordinal) || hasOwnCorruptAlarm(process))
+    return `${name} has writes that ${chosen.name} lacks, but its data may be wrong: to continue without them, ${insist}`;
+  const named = { name: chosen.name, revision: chosen.process.revision };
+  return newerDataMessage({ name, revision: process.revision }, named, insist);
 }
 
 function notSurvivorMessage(observation: Observation, { member }: Recovery): string {

@@ -11,7 +11,7 @@ import { claimName, podName } from "../../../types/names.ts";
 import { claimsWithRole } from "../storage/volume-role.ts";
 import { lastCopyDoubt, newestFirst, volumeSnapshot } from "./member-snapshots.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
-import { newerDataMessage } from "../lifecycle/survivors.ts";
+import { giveUpAdvice, isGivenUp, newerDataMessage } from "./newer-data.ts";
 import { removeFinishedJob } from "./restore-seed-volume.ts";
 
 /**
@@ -99,9 +99,9 @@ function awaitFailure(observation: Observation, replacement: Replacement, { ordi
   const operation = bootstrapOperation(observation);
   if (replacement.cause === "Restore")
     return wait("RestoringVolume", `the restore is about to roll back, because ${failure}`, RETRY_MS.pod, operation);
-  if (observation.recovery?.insteadOf !== undefined) return undefined;
   const pod = podName(observation.cluster.name, ordinal);
-  const insist = `to continue without that data and keep its volume, set spec.recovery.insteadOf to ${pod}`;
+  if (isGivenUp(observation.recovery, pod)) return undefined;
+  const insist = `to continue without that data and keep its volume, ${giveUpAdvice(observation.recovery, [pod])}`;
   const message = `${pod} may have the newest data, but has no backup: remove the cause, and increase spec.recovery.attempt; ${insist}. ${failure}`;
   return wait("RecoveryBlocked", message, RETRY_MS.pod, operation);
 }
@@ -123,11 +123,15 @@ function chooseSource(observation: Observation, replacement: Replacement, ordina
   const [newest, own] = [sources[0], sources.find((snapshot) => snapshot.ordinal === survivor)];
   if (!newest || !own || compareSnapshots(newest, own) <= 0) return choose(own);
   if (recovery?.member === undefined) return choose(newest);
-  const newer = podName(cluster.name, newest.ordinal);
-  if (recovery.insteadOf === newer) return choose(own);
-  const message = newerDataMessage(
-    { name: newer, revision: newest.revision },
-    { name: recovery.member, revision: own.revision },
+  const open = sources
+    .filter((snapshot) => compareSnapshots(snapshot, own) > 0)
+    .map((snapshot) => ({ name: podName(cluster.name, snapshot.ordinal), revision: snapshot.revision }))
+    .filter(({ name }) => !isGivenUp(recovery, name));
+  if (!open[0]) return choose(own);
+  const insist = giveUpAdvice(
+    recovery,
+    open.map(({ name }) => name),
   );
+  const message = newerDataMessage(open[0], { name: recovery.member, revision: own.revision }, insist);
   return wait("RecoveryBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
 }

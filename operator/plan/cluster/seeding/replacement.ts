@@ -40,7 +40,7 @@ export interface RestoreRequest {
 export interface Recovery {
   /** The name of that member's pod. Without it, the newest data wins. */
   readonly member?: string;
-  /** The pod whose newer data a person has seen, and gives up. */
+  /** The pods whose data a person gives up, separated by commas. */
   readonly insteadOf?: string;
   /** Whether the request refers to the current outage. */
   readonly isCurrent: boolean;

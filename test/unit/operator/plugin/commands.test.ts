@@ -623,6 +623,7 @@ describe("recover", () => {
 
   test.each([
     ["", request],
+    [" --instead-of x-2,x-0", { ...request, insteadOf: "x-2,x-0" }],
     [" --member x-1 --instead-of x-2", { ...request, member: "x-1", insteadOf: "x-2" }],
     [" --member x-1", { ...request, member: "x-1", attempt: 2 }],
   ])("recover x%s amends a recovery that is blocked after the stop", async (flags, expected) => {
@@ -635,7 +636,6 @@ describe("recover", () => {
     blockAfterStop();
     reportAfterPatch({});
     expect((await run("recover x -y --member x-1")).stderr).toMatch(/error: RecoveryBlocked.*--instead-of/);
-    expect((await run("recover x -y --instead-of x-2")).stderr).toContain("add --member");
   });
 
   const recovered = { clusterID: "c2", restoring: null, seeding: null, quorumLostAt: null, conditions: [READY] };

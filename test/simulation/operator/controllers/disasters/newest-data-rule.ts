@@ -3,7 +3,7 @@ import { acknowledged } from "./volume-log.ts";
 
 /**
  * Checks that a recovery through a store continues with every write that it has read, or that an intact volume has. If a person
- * insists on an older member, the one that the request gives up must have those writes.
+ * insists on an older member, the ones that the request gives up must have those writes.
  */
 export function checkNewestData({ site, recovery, isPromoted, source, formerVolumes }, snapshots) {
   if (!recovery || isPromoted) return;
@@ -12,9 +12,9 @@ export function checkNewestData({ site, recovery, isPromoted, source, formerVolu
     throw new BrokenRule("partial source", `${site} continues from ${backupName}, which no person has named`);
   const attempt = attemptOf(source);
   const read = [...snapshots.values()].filter((each) => attemptOf(each) === attempt && !each.manifest.logTrouble);
-  const givenUp = formerVolumes.find(({ pod }) => recovery.member !== undefined && pod === recovery.insteadOf);
-  const accounted = new Set([source, givenUp ?? {}].flatMap(acknowledged));
-  const readable = recovery.insteadOf === undefined ? formerVolumes.filter(isIntact) : [];
+  const givenUp = formerVolumes.filter(({ pod }) => recovery.insteadOf?.split(",").includes(pod));
+  const accounted = new Set([source, ...givenUp].flatMap(acknowledged));
+  const readable = formerVolumes.filter(isIntact);
   // The logs of two histories cannot be compared.
   for (const { manifest, pod, history } of [...read, ...readable].filter(({ raft }) => raft === source.raft)) {
     const missing = acknowledged({ history }).filter((write) => !accounted.has(write));

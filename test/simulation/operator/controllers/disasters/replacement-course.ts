@@ -54,6 +54,7 @@ export class ReplacementCourse extends DisasterCourse {
       if (isRecovery || this.#oneIn(4)) await this.#loseQuorum();
       if (this.#oneIn(4)) await this.#breakStore(1);
       await this.#request(isRecovery);
+      if (this.#oneIn(3)) await this.play("mistype", [this.site], 1);
       await this.#interfere();
       await this.revive(this.#pick(["insist", "relent"]));
       if (this.#oneIn(2)) await this.undo();

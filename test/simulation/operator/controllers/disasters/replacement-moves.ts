@@ -143,6 +143,11 @@ export class ReplacementMoves extends DisasterMoves {
     return newer !== undefined && this.#patchRecovery(name, { insteadOf: newer });
   }
 
+  /** Gives up the data of a pod that does not exist. */
+  mistype(name) {
+    return this.cluster(name).spec.recovery !== undefined && this.#patchRecovery(name, { insteadOf: "typo" });
+  }
+
   /** Lets a blocked recovery continue from the newer data that it names. */
   relent(name) {
     const isNamed = this.cluster(name).spec.recovery?.member !== undefined;
@@ -158,7 +163,7 @@ export class ReplacementMoves extends DisasterMoves {
   }
 
   #newerMember(name) {
-    return /insteadOf to ([a-z]-\d)/.exec(this.condition(name, "Progressing")?.message)?.[1];
+    return /insteadOf to ([\w,-]+)/.exec(this.condition(name, "Progressing")?.message)?.[1];
   }
 
   #patchRecovery(name, recovery) {

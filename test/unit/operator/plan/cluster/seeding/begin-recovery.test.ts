@@ -147,6 +147,7 @@ test.each([
     /x-1 \(revision 9\) has newer data than x-2 \(revision 7\)/,
   ],
   ["a person insists on the older one", { insteadOf: "x-1" }, {}, "Recovering", /backing up x-1/],
+  ["a person gives up another pod", { insteadOf: "x-11" }, {}, "RecoveryBlocked", /insteadOf to x-11,x-1$/],
   ["no member is named", { member: undefined }, {}, "Recovering", /backing up x-1/],
   [
     "its data may be wrong",

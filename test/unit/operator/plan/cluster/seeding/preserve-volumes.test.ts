@@ -118,6 +118,18 @@ describe("a recovery", () => {
     expect(recovering(volumes, recovery).step).toEqual(step);
   });
 
+  test.each([
+    ["has no backup", failed(2, "Failed")],
+    ["is newer", snapshot(2, { raftIndex: 15 })],
+  ])("needs consent for a second member that %s too", (_, second) => {
+    const consenting = (insteadOf) => recovering(NEWER.with(2, second), { member: "x-0", insteadOf });
+    expect(consenting("x-1")).toMatchObject({
+      reason: "RecoveryBlocked",
+      message: expect.stringMatching(/to x-1,x-2/),
+    });
+    expect(consenting("x-1, x-2").step).toEqual(choose(0, "running"));
+  });
+
   test.each([undefined, "x-2"])("stops for a person who has named an older member, instead of %s", (insteadOf) => {
     expect(recovering(NEWER, { member: "x-0", insteadOf })).toMatchObject({
       step: { kind: "Wait" },
