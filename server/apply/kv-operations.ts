@@ -1,6 +1,5 @@
 import { create } from "@bufbuild/protobuf";
 import { must } from "../base/assert.ts";
-import { copyIfView } from "../base/slab.ts";
 import { byteString } from "../base/byte-string.ts";
 import { DomainError } from "../base/domain-error.ts";
 import type { Pace } from "../base/pace.ts";
@@ -19,7 +18,7 @@ import { fetchRecords, type Fetching, type RecordCache } from "../mvcc/fetching.
 import { keyRange } from "../mvcc/key-range.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 import { planRange, type RangeView } from "../mvcc/range-plan.ts";
-import { decodeRecord, recordValue } from "../mvcc/record-codec.ts";
+import { decodeRecord } from "../mvcc/record-codec.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
 import type { Lessor } from "../lease/lessor.ts";
@@ -52,15 +51,6 @@ function checkKeyExists(view: RangeView, { ignoreValue, ignoreLease, key }: PutR
 
 function checkLease({ lessor }: KvContext, { lease }: PutRequest): void {
   if (lease !== 0n && !lessor.lookup(lease)) throw new DomainError("lease-not-found");
-}
-
-/** Returns the value that a put writes: the request's value, or the key's current value if `ignoreValue` is set. */
-export function* valueOfPut(txn: WriteTxn, { records }: KvContext, request: PutRequest): Fetching<Uint8Array> {
-  const previous = request.ignoreValue ? liveVersion(txn, request.key) : undefined;
-  if (!previous) return request.value;
-  const record = txn.record(previous) ?? (yield* fetchRecords(records, [previous], txn.cacheAllowance))[0];
-  // The value may wait in a watcher's queue, where a view would keep a whole slab of the value cache in memory.
-  return copyIfView(recordValue(must(record, "an existing key has a record")));
 }
 
 /** Executes a put that has passed `checkPut`. */

@@ -35,7 +35,8 @@ import type { Alarms } from "./alarms.ts";
 import { EMPTY_RESULT } from "./applier.ts";
 import type { ApplyResult, Applier, ApplyContext, Evaluation } from "./applier.ts";
 import { applyAuth } from "./auth-operations.ts";
-import { checkSinglePut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
+import { KeptValues } from "./kept-values.ts";
+import { checkSinglePut, deleteRange, put, type KvContext } from "./kv-operations.ts";
 import type { Operation } from "./operation.ts";
 import type { ApplyEvent, ResponseMessage } from "./outcome.ts";
 import { TxnResponseCache } from "./txn-response-cache.ts";
@@ -137,7 +138,7 @@ function applyPut({ mvcc, lessor }: State, request: PutRequest): Evaluation {
 /** Applies a put that keeps the key's current value, which may have to be fetched. */
 function* putExistingValue(mvcc: Mvcc, context: KvContext, request: PutRequest): Fetching<ApplyResult> {
   const txn = mvcc.beginWrite();
-  const value = yield* valueOfPut(txn, context, request);
+  const value = yield* new KeptValues(mvcc).valueFor(txn, request);
   return writeResult(mvcc, txn, put(txn, context, request, value));
 }
 
@@ -164,6 +165,7 @@ function* applyTxn(
     pace,
     responseCache: new TxnResponseCache(),
     allowance: new RangeAllowance(),
+    keptValues: new KeptValues(mvcc),
     skipsRanges: !hasWaitingRequest,
   };
   const path = yield* choosePath({ view: mvcc, ...context }, request);

@@ -14,7 +14,8 @@ import { allComparesHold, type CompareSource } from "./compare.ts";
 import { responseOp, type TxnResponseCache } from "./txn-response-cache.ts";
 import type { RangeAllowance } from "./range-allowance.ts";
 import { TxnWireResponse } from "./txn-wire-response.ts";
-import { checkPut, deleteRange, put, valueOfPut, type KvContext } from "./kv-operations.ts";
+import type { KeptValues } from "./kept-values.ts";
+import { checkPut, deleteRange, put, type KvContext } from "./kv-operations.ts";
 import { resolveAll } from "../mvcc/resolve-all.ts";
 
 /** The branch that a txn takes, and the paths of the txns nested in that branch, keyed by their position in it. */
@@ -30,6 +31,7 @@ export interface TxnContext extends KvContext {
   /** Whether ranges are skipped, because no request is waiting for the response. */
   readonly skipsRanges: boolean;
   readonly allowance: RangeAllowance;
+  readonly keptValues: KeptValues;
 }
 
 const NOTHING_NESTED: ReadonlyMap<number, TxnPath> = new Map();
@@ -73,10 +75,11 @@ export function* executeTxn(
   path: TxnPath,
 ): Fetching<Deferred<TxnResponse>> {
   const parts: Deferred<ResponseOp>[] = [];
-  for (const operation of branch(request, path.isSuccess)) {
+  const operations = branch(request, path.isSuccess);
+  for (const operation of operations) {
     if (txn.isFull) yield* txn.writePiece();
     const part = tryExecuteSimpleOp(txn, context, operation);
-    parts.push(part ?? (yield* executeOp(txn, context, operation, path.nested.get(parts.length))));
+    parts.push(part ?? (yield* executeOp(txn, context, operations, parts.length, path)));
     if (context.pace.shouldYield()) yield;
   }
   return { make: () => combineResponses(parts, path.isSuccess, context) };
@@ -149,16 +152,19 @@ function tryExecuteSimpleOp(
 function* executeOp(
   txn: WriteTxn,
   context: TxnContext,
-  { request }: RequestOp,
-  path: TxnPath | undefined,
+  operations: readonly RequestOp[],
+  position: number,
+  { nested }: TxnPath,
 ): Fetching<Deferred<ResponseOp>> {
+  const { request } = must(operations[position]);
   switch (request.case) {
     case "requestRange":
       return context.skipsRanges
         ? resolvedDeferred(responseOp({ case: undefined }))
         : rangeOp(txn, context, request.value);
     case "requestPut": {
-      const response = put(txn, context, request.value, yield* valueOfPut(txn, context, request.value));
+      const written = yield* context.keptValues.valueFor(txn, request.value, operations, position + 1);
+      const response = put(txn, context, request.value, written);
       return mapDeferred(response, (value) => responseOp({ case: "responsePut", value }));
     }
     case "requestDeleteRange": {
@@ -166,7 +172,7 @@ function* executeOp(
       return mapDeferred(response, (value) => responseOp({ case: "responseDeleteRange", value }));
     }
     case "requestTxn": {
-      const response = yield* executeTxn(txn, context, request.value, must(path));
+      const response = yield* executeTxn(txn, context, request.value, must(nested.get(position)));
       return mapDeferred(response, (value) => responseOp({ case: "responseTxn", value }));
     }
     case undefined:

@@ -41,3 +41,8 @@ export function keyVersion(
     rowBytes: toSmallInteger(rowBytes),
   };
 }
+
+/** Names a version, for use as the key of a map. */
+export function versionName({ main, sub }: KeyVersion): string {
+  return `${String(main)} ${String(sub)}`;
+}

@@ -5,7 +5,7 @@ import { BATCH_BYTES, fetchInBatches, newCacheAllowance, type Fetching, type Rec
 import type { KeyHistory } from "./key-history.ts";
 import type { KeyLeases } from "./key-leases.ts";
 import type { KeyRange } from "./key-range.ts";
-import { recordBytes, type KeyVersion } from "./key-version.ts";
+import { recordBytes, versionName, type KeyVersion } from "./key-version.ts";
 import { decodeRecord } from "./record-codec.ts";
 import { ChangedKey } from "./txn-index.ts";
 
@@ -43,10 +43,10 @@ export class LeaseFinder {
     if (!(history instanceof ChangedKey) && history.newest().main === version.main) {
       const lease = this.#mayHaveLeases ? this.#sources.leases.leaseOf(history.key) : 0n;
       // A repetition keeps every lease, so that writes during its fetch cannot cause one repetition after another.
-      if (this.#known.size > 0) this.#known.set(nameOf(version), lease);
+      if (this.#known.size > 0) this.#known.set(versionName(version), lease);
       return lease;
     }
-    const lease = this.#known.get(nameOf(version));
+    const lease = this.#known.get(versionName(version));
     if (lease === undefined) this.#missing.push(version);
     return lease ?? 0n;
   }
@@ -65,11 +65,8 @@ export class LeaseFinder {
     this.#reservedBytes = Math.max(bytes, this.#reservedBytes);
     let next = 0;
     for (const batch of fetchInBatches(this.#sources.cache, missing, this.#allowance))
-      for (const record of yield* batch) this.#known.set(nameOf(must(missing[next++])), decodeRecord(record).lease);
+      for (const record of yield* batch)
+        this.#known.set(versionName(must(missing[next++])), decodeRecord(record).lease);
     return true;
   }
-}
-
-function nameOf({ main, sub }: KeyVersion): string {
-  return `${String(main)} ${String(sub)}`;
 }

@@ -12,7 +12,6 @@ import { uint64Bytes } from "../backend/uint64.ts";
 import type { WriteBuffer } from "../backend/write-buffer.ts";
 import { stagedBytes } from "../memory/limits.ts";
 import type { KeyChange } from "./events.ts";
-import { newCacheAllowance, type CacheAllowance } from "./fetching.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import { KeyIndex } from "./key-index.ts";
 import type { KeyLeases } from "./key-leases.ts";
@@ -83,7 +82,6 @@ export class WriteTxn {
   /** Fingerprints (short hashes) of the keys of the first `#fingerprintedCount` changes. */
   #fingerprints: KeyFingerprints | undefined;
   #fingerprintedCount = 0;
-  #cacheAllowance: CacheAllowance | undefined;
   #operations = 0;
   #rowBytes = 0;
   #putBytes = 0;
@@ -119,11 +117,6 @@ export class WriteTxn {
 
   get changeCount(): number {
     return (this.#pieces?.changes.count ?? 0) + this.#changes.length;
-  }
-
-  /** What the reads of all its operations together may add to the cache. */
-  get cacheAllowance(): CacheAllowance {
-    return (this.#cacheAllowance ??= newCacheAllowance());
   }
 
   get isFull(): boolean {

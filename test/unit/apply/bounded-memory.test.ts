@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Compare_CompareResult as Result, Compare_CompareTarget as Target } from "../../../server/proto/gen/rpc_pb.js";
 import { stagedBytes } from "../../../server/memory/limits.ts";
-import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
+import { bytes, TestMachine, text } from "../../support/storage/test-machine.ts";
 
 const MB = 1_000_000;
 const PIECE_BYTES = MB;
@@ -92,6 +92,18 @@ test("applying a transaction plans none of its ranges, and its response reserves
   const { done, value } = applying.next();
   expect(done).toBe(true);
   expect(value.response.make().next().value).toBeGreaterThan(100_000);
+});
+
+test("puts that keep their values fetch them together, and each gets its own", () => {
+  const member = new TestMachine();
+  const values = Array.from({ length: 100 }, (_, n) => String(n).repeat(5000));
+  for (const [n, value] of values.entries()) member.put(text(nthKey(n)), value);
+  member.flush();
+  const applying = member.begin({ txn: { success: keptValues(0, 100).toReversed() } });
+  let fetches = 0;
+  for (let step = applying.next(); !step.done; step = applying.next(step.value?.map((each) => member.fetch(each))))
+    if (step.value) fetches++;
+  expect([fetches, member.range(ALL).kvs.map(({ value }) => text(value))]).toEqual([1, values]);
 });
 
 test("an entry that rewrites more than the value cache holds leaves the other records in it", () => {
