@@ -3281,6 +3281,13 @@ spec:
                             type: string
                             maxLength: 4096
                             description: The data that the member has, and the revisions that a recovery from it would lose.
+                          insteadOf:
+                            type: string
+                            maxLength: 4096
+                            description: The pods with newer data. A request that names this member must give them up in insteadOf.
+                          needsStore:
+                            type: boolean
+                            description: True if only a request with storeRef can continue from this member.
                       raftTerm:
                         type: integer
                         format: int64

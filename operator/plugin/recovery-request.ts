@@ -1,5 +1,7 @@
 import { clusterKind } from "../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
+import type { MemberStatus } from "../types/cluster/etcd-cluster-status.ts";
+import { givenUpPods } from "../types/cluster/given-up-pods.ts";
 import { findCondition } from "../types/condition.ts";
 import type { Change, ChangeFlags } from "./change.ts";
 import { PluginError } from "./plugin-error.ts";
@@ -56,10 +58,7 @@ function nextAttempt({ spec, status }: EtcdCluster, choice: RecoveryChoice, stor
 }
 
 /** A member that a recovery can rebuild the cluster from. */
-export interface Survivor {
-  readonly member: string;
-  readonly description: string;
-}
+export type Survivor = NonNullable<MemberStatus["survivor"]> & { readonly member: string };
 
 /** Chooses the surviving member to recover from: the requested one, or else the one with the most recent data. */
 export function chooseSurvivor(
@@ -70,12 +69,23 @@ export function chooseSurvivor(
   if (condition?.status !== "True")
     throw new PluginError(`cannot recover ${name}: ${condition?.message ?? "the operator has not seen it yet"}`);
   const survivors = (status?.members ?? [])
-    .flatMap(({ name: member, survivor }) =>
-      survivor ? [{ member, description: survivor.message, rank: survivor.rank }] : [],
-    )
+    .flatMap(({ name: member, survivor }) => (survivor ? [{ member, ...survivor }] : []))
     .toSorted((a, b) => a.rank - b.rank);
   const chosen = survivors.find(({ member }) => member === (requestedMember ?? member));
   if (chosen) return chosen;
   const names = survivors.map(({ member }) => member).join(", ");
   throw new PluginError(`${requestedMember ?? "it"} is not a survivor: set --member to one of ${names}`);
+}
+
+/** Chooses the member that a failover names. Throws if the operator has said that it would refuse that request. */
+export function failoverChoice(
+  cluster: EtcdCluster,
+  { member: requested, insteadOf, store }: RecoveryFlags,
+): RecoveryChoice {
+  const { member, message, needsStore, insteadOf: newer = "" } = chooseSurvivor(cluster, requested);
+  if (needsStore && store === undefined)
+    throw new PluginError(`${member} cannot be promoted on its volume (${message}): pass --store, or another --member`);
+  if (givenUpPods(newer).some((pod) => !givenUpPods(insteadOf).includes(pod)))
+    throw new PluginError(`${member} lacks writes of ${newer}: to continue without them, pass --instead-of ${newer}`);
+  return { member, insteadOf };
 }

@@ -9,7 +9,7 @@ import { addChangeFlags, confirm, makeChange, type Change } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
 import { follow, requireActive, rereadCluster, type Progress } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
-import { chooseSurvivor, recoveryChange, type RecoveryFlags } from "../recovery-request.ts";
+import { failoverChoice, INSTEAD_OF_HELP, recoveryChange, type RecoveryFlags } from "../recovery-request.ts";
 import type { OpenSession } from "../session.ts";
 import {
   fencePlan,
@@ -50,6 +50,7 @@ export function addFailover(program: Command, open: OpenSession): void {
       "leave the users as the standby has them, even if the old primary has revoked their access",
     )
     .option("--member <pod>", "the member to promote (default: the most recent intact one)")
+    .option("--instead-of <pods>", INSTEAD_OF_HELP)
     .option("--store <name>", `${STORE_HELP}; without it, the member is promoted on its volume`);
   addChangeFlags(command).action(async (name: string, flags: Flags) => {
     const session = await open();
@@ -71,7 +72,7 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   const isRefused = findCondition(cluster.status?.conditions, "RecoveryPossible")?.reason === "PartnerIsPrimary";
   if (typeof old === "string" && isRefused)
     throw new PluginError(`${partnerName(cluster)} still serves, and must be fenced first, but ${old}`);
-  if (!isRefused) chooseSurvivor(cluster, flags.member);
+  if (!isRefused) failoverChoice(cluster, flags);
   const store = flags.store === undefined ? undefined : await chooseStore(session, cluster.metadata.name, flags.store);
   const access = await readOldAccess(old, flags);
   const revoked = await revocationPlan(site, access);
@@ -85,7 +86,7 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   const hasStopped = fenced !== undefined && (await fence(fenced));
   try {
     const current = await awaitOutage(site, flags, ["SurvivorFound"]);
-    const change = recoveryChange(session, current, chooseSurvivor(current, flags.member), store);
+    const change = recoveryChange(session, current, failoverChoice(current, flags), store);
     if (fenced) {
       // The old site may have revoked more while the question was open.
       const last = await readOldAccess(fenced, flags);

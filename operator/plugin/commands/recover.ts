@@ -62,7 +62,7 @@ async function newRequest(session: Session, cluster: EtcdCluster, flags: Recover
   const lines = [
     `This rebuilds ${name} from one member${store === undefined ? "" : `, and deletes the other members' volumes after a backup to ${store}`}.`,
     ...(isInPlace ? [] : [describeChoice(flags)]),
-    `${choice.member === undefined ? "The newest data so far: " : ""}${survivor.description}.`,
+    `${choice.member === undefined ? "The newest data so far: " : ""}${survivor.message}.`,
     "Acknowledged writes can be among them.",
     "Continue only if the other members cannot return.",
     ...(unseen === undefined ? standbyConsequence(session, cluster) : [unseen]),

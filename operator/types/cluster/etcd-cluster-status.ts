@@ -164,6 +164,8 @@ const MEMBER = {
       properties: {
         rank: int32("The member's place among the survivors. The one with the most recent data has rank 1."),
         message: text("The data that the member has, and the revisions that a recovery from it would lose."),
+        insteadOf: text("The pods with newer data. A request that names this member must give them up in insteadOf."),
+        needsStore: flag("True if only a request with storeRef can continue from this member."),
       },
     },
     raftTerm: int64("The member's Raft term."),

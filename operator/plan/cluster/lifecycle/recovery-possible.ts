@@ -15,6 +15,7 @@ import { fenceMessage } from "../partner/fence.ts";
 import { promotableCopies, promotionObstacle } from "../partner/promote-volume.ts";
 import { blindSpot, secondPrimaryMessage } from "../partner/second-primary.ts";
 import { hasDiverged, isHistoryUnknown, partnerProblem, partnerRunning } from "../partner/site-members.ts";
+import { membersToGiveUp } from "../seeding/newer-data.ts";
 import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
 import { areMembersResuming } from "../membership/quorum-lost.ts";
 
@@ -73,7 +74,9 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
     const message = `${all.map(({ name }) => name).join(", ")} are running: the quorum returns without data loss once they can reach each other`;
     return { type, status: "False", reason: "QuorumLost", message };
   }
-  const store = promotionObstacle(observation, best) === undefined ? "" : ", storeRef: {name: STORE}";
+  const { insteadOf, needsStore } = requestFor(observation, best);
+  const store = needsStore ? ", storeRef: {name: STORE}" : "";
+  const givenUp = insteadOf === undefined ? "" : `insteadOf: "${insteadOf}", `;
   // A stopped member's volume may be newer, so a recovery through a store names a member only if it must.
   const needsName = dependsOnPartner(observation) || hasDiverged(observation) || hasOwnCorruptAlarm(best.process);
   const member = needsName ? `member: ${best.name}, ` : "";
@@ -83,9 +86,16 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
     ...silentStandbyMembers(observation),
     ...blindSpot(observation),
     ...(observation.recovery?.isCurrent === false ? ["spec.recovery refers to a different outage and is ignored"] : []),
-    `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {${member}quorumLostAt: "${lostAt}"${store}}`,
+    `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {${member}${givenUp}quorumLostAt: "${lostAt}"${store}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
+}
+
+/** Returns what a request must say besides this member's name, so that the operator accepts it. */
+function requestFor(observation: Observation, survivor: Survivor): { insteadOf?: string; needsStore?: true } {
+  const isInPlace = promotionObstacle(observation, survivor) === undefined;
+  const newer = membersToGiveUp(observation, { member: survivor.name, isInPlace }, survivor).map(({ name }) => name);
+  return { ...(newer.length > 0 && { insteadOf: newer.join(",") }), ...(!isInPlace && { needsStore: true }) };
 }
 
 function withoutSurvivor(observation: Observation, lostAt: string): Update {
@@ -169,13 +179,17 @@ export function withSurvivors(
   const lostAt = quorumLostAt(observation);
   if (lostAt === undefined || recoveryPossible(observation, decision).status !== "True") return rows;
   const ranked = [
-    ...survivors(observation).map((pod) => ({ name: pod.name, message: describeSurvivor(observation, pod, lostAt) })),
+    ...survivors(observation).map((pod) => ({
+      name: pod.name,
+      message: describeSurvivor(observation, pod, lostAt),
+      ...requestFor(observation, pod),
+    })),
     ...promotableCopies(observation).map((pod) => ({ name: pod.name, message: describeCopy(pod) })),
   ];
+  const byName = new Map(ranked.map(({ name, ...survivor }, index) => [name, { rank: index + 1, ...survivor }]));
   return rows.map((row) => {
-    const index = ranked.findIndex(({ name }) => name === row.name);
-    const message = ranked[index]?.message;
-    return message === undefined ? row : { ...row, survivor: { rank: index + 1, message } };
+    const survivor = byName.get(row.name);
+    return survivor ? { ...row, survivor } : row;
   });
 }
 

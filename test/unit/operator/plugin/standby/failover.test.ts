@@ -54,6 +54,12 @@ describe("the request of a failover", () => {
     expect(west.cluster.spec.recovery).toEqual({ member: "west-0", quorumLostAt, attempt: 2 });
   });
 
+  test("gives up the pods of --instead-of", async () => {
+    loseQuorum("Standby");
+    await run("failover west -y --no-wait --instead-of west-1,west-2");
+    expect(west.cluster.spec.recovery).toMatchObject({ member: "west-0", insteadOf: "west-1,west-2" });
+  });
+
   test("names the store of --store", async () => {
     loseQuorum("Standby");
     west.objects.create("stores", etcdBackupStore(BUCKET));

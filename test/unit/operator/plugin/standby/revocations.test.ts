@@ -82,6 +82,17 @@ test("the EtcdUsers of a cluster that is being deleted count for nothing", async
   expect((await run(`${FAILOVER} --dry-run`)).stderr).toContain("will still work, because east is being deleted");
 });
 
+test.each([
+  [{ insteadOf: "west-1,west-2" }, " --instead-of west-1", "pass --instead-of west-1,west-2"],
+  [{ needsStore: true }, "", "pass --store"],
+])("failover does not fence east for a request that needs %j", async (needs, flags, remedy) => {
+  revokeInEast();
+  const [row] = west.cluster.status.members;
+  west.report({ members: [{ ...row, survivor: { ...row.survivor, ...needs } }] });
+  const { code, stderr } = await run(FAILOVER + flags);
+  expect([code, east.writes, west.writes, stderr]).toEqual([1, [], [], expect.stringContaining(remedy)]);
+});
+
 test("failover makes no request if it cannot record the revocations", async () => {
   revokeInEast();
   forbid(west, "secrets", "create");
