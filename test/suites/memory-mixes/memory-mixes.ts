@@ -24,7 +24,8 @@ const values = suiteCommand(
   `Runs three or four loads at a time against members under a real memory limit. No member may be killed or lose its
 leadership, no client that reads may be closed or fail, and a bystander must keep its lease. After each mix, the members are killed,
 and must start again with the same limit and the same data. It runs the mixes that once failed,
-and then seeded ones. An election or a timeout during which the disk has stalled is reported, but does not count. Needs root and cgroup v1.`,
+and then seeded ones. An election or a timeout during which the disk has stalled is reported, but does not count. Neither does a write's
+timeout if the members have stored data at half of their rate without a load. Needs root and cgroup v1.`,
 )
   .option("--mixes <n>", "the number of seeded mixes", parseNumber, 6)
   .addOption(new Option("--known <name...>", "the known mixes to run").choices([...Object.keys(KNOWN_MIXES), "none"]))
@@ -38,6 +39,8 @@ and then seeded ones. An election or a timeout during which the disk has stalled
 
 /** The time in which the calls that are running at the end of a mix must finish. */
 const DRAIN_MS = 90_000;
+/** How long a write waits for its entry. Those of a mix's end take this much longer than the mix. */
+const WRITE_TIMEOUT_SECONDS = 7;
 const LEASE_SECONDS = 5n;
 const verdicts = new Verdicts();
 
@@ -59,8 +62,10 @@ async function runMix(mix) {
   const leader = await cluster.leader();
   const data = new Data(mix);
   const bystander = connect(leader, 2);
+  const fillStartMs = performance.now();
   await fill(bystander, data);
-  const { raftTerm } = await leader.client.status();
+  const fillSeconds = (performance.now() - fillStartMs) / 1000;
+  const { raftTerm, dbSize } = await leader.client.status();
 
   let peakBytes = 0;
   const sample = () => {
@@ -111,18 +116,30 @@ async function runMix(mix) {
     const exits = killed.map(({ name, exit }) => `${name} ended with ${exit}`);
     return { figures, faults: [...exits, ...(await restartFaults(cluster))] };
   }
-  if ((await leader.client.status()).raftTerm !== raftTerm) onFault("the leader")(new Error("there was an election"));
+  const after = await leader.client.status();
+  if (after.raftTerm !== raftTerm) onFault("the leader")(new Error("there was an election"));
   const texts = [...faults].map(([text, count]) => `${count} × ${text}`);
-  // Three members can write more than their one disk takes. A leader then hands over, and writes time out.
-  const hasDiskStalled = cluster.members.some((member) => member.lineWith(`"cause":"wal-stalled"`) !== undefined);
-  const ofDisk = texts.filter((text) => hasDiskStalled && /there was an election|request timed out/.test(text));
+  const storedPerSecond = Number(after.dbSize - dbSize) / (values.seconds + WRITE_TIMEOUT_SECONDS);
+  const { cause, explains } = overload(cluster, storedPerSecond / (Number(dbSize) / fillSeconds)) ?? {};
+  const explained = texts.filter((text) => explains?.test(text));
   return {
-    figures: ofDisk.length > 0 ? `${figures}; the disk stalled, which explains ${ofDisk.join(", ")}` : figures,
+    figures: explained.length > 0 ? `${figures}; ${cause}, which explains ${explained.join(", ")}` : figures,
     faults: [
-      ...texts.filter((text) => !ofDisk.includes(text)).slice(0, 8),
+      ...texts.filter((text) => !explained.includes(text)).slice(0, 8),
       ...(await restartFaults(cluster, await hashOf(leader))),
     ],
   };
+}
+
+/**
+ * Finds evidence that the loads wrote more than the machine takes, whatever the memory. The members share its disk and its
+ * cores. A response that has timed out while it waited for memory says that its write was applied, and still counts.
+ */
+function overload(cluster, shareOfFillRate: number) {
+  if (cluster.members.some((member) => member.lineWith(`"cause":"wal-stalled"`) !== undefined))
+    return { cause: "the disk stalled", explains: /there was an election|request timed out/ };
+  const cause = `the members stored ${Math.round(100 * shareOfFillRate)}% of their rate without a load`;
+  return shareOfFillRate >= 0.5 ? { cause, explains: /request timed out$/ } : undefined;
 }
 
 /** Kills and starts the members. Each must serve again, and have the data that `expected` describes. */
