@@ -4,7 +4,7 @@ import type { Finding, OperatorReport, ReceivedReport } from "../types/cluster/o
 
 /** Parses the report that a pod has kept. It drops a finding whose reason this release does not know. */
 export function parseOperatorReport(content: object, ageMs: unknown): ReceivedReport | undefined {
-  const { role, hasHadData, switchover, failover } = content as Partial<OperatorReport>;
+  const { role, hasHadData, switchover, failover, users, missingUsers } = content as Partial<OperatorReport>;
   const hasRole = role !== undefined && PARTNER_STATUS.properties.role.enum.includes(role);
   if (!hasRole || typeof hasHadData !== "boolean" || typeof ageMs !== "number") return undefined;
   return {
@@ -13,6 +13,8 @@ export function parseOperatorReport(content: object, ageMs: unknown): ReceivedRe
     ageMs,
     ...(isFinding(switchover) && { switchover }),
     ...(isFinding(failover) && { failover }),
+    ...(isNameList(users) && { users }),
+    ...(isNameList(missingUsers) && { missingUsers }),
   };
 }
 
@@ -20,4 +22,8 @@ function isFinding(value: unknown): value is Finding {
   const { status = "", reason = "", message } = (value ?? {}) as Partial<Finding>;
   const hasStatus = ["True", "False", "Unknown"].includes(status);
   return hasStatus && Object.hasOwn(CLUSTER_REASONS, reason) && typeof message === "string";
+}
+
+function isNameList(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.every((name) => typeof name === "string");
 }

@@ -99,13 +99,21 @@ function print({ streams }: Session, objects: readonly KubeObject[], format: Out
   streams.stdout.write(serialize(items.length === 1 ? items[0] : { apiVersion: "v1", kind: "List", items }, format));
 }
 
-/** Asks whether to continue, and throws unless the answer is yes. */
-export async function confirm({ streams }: Session): Promise<void> {
-  streams.stderr.write("Continue? [y/N] ");
-  const lines = createInterface({ input: streams.stdin, terminal: false });
-  const answer = await lines[Symbol.asyncIterator]().next();
-  lines.close();
-  if (answer.done === true) streams.stderr.write("\n");
-  if (answer.done === true || !/^y(es)?$/i.test(answer.value.trim()))
-    throw new PluginError("nothing was changed: answer y, or pass --yes");
+/**
+ * Asks whether to continue, and throws unless the answer is yes. It then asks the further questions, and returns their
+ * answers. They share one reader, because a reader takes all of the input that has arrived.
+ */
+export async function confirm({ streams }: Session, questions: readonly string[] = []): Promise<readonly boolean[]> {
+  using reader = createInterface({ input: streams.stdin, terminal: false });
+  const lines = reader[Symbol.asyncIterator]();
+  const ask = async (question: string): Promise<boolean> => {
+    streams.stderr.write(`${question} [y/N] `);
+    const answer = await lines.next();
+    if (answer.done === true) streams.stderr.write("\n");
+    return answer.done !== true && /^y(es)?$/i.test(answer.value.trim());
+  };
+  if (!(await ask("Continue?"))) throw new PluginError("nothing was changed: answer y, or pass --yes");
+  const answers: boolean[] = [];
+  for (const question of questions) answers.push(await ask(question));
+  return answers;
 }

@@ -52,6 +52,7 @@ export async function correctUsers(
     stored: new Map(names.value.map((name, index) => [name, stored.value[index] ?? []])),
     declared: declaredUsers(dependencies, cluster),
     limits: revocations && new Map(revocations.users.map((user) => [user.name, limitOf(user)])),
+    deleted: new Set(revocations?.deleted ?? names.value),
     removesUsers,
   });
   // The deletions come first, because the role of a deleted user may now be another one's.

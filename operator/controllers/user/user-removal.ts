@@ -1,10 +1,14 @@
 import { failpoint } from "../../config/failpoint.ts";
 import { secretKind } from "../../kube/kinds.ts";
-import { userKind } from "../../kube/kvorum-kinds.ts";
+import { clusterKind, userKind } from "../../kube/kvorum-kinds.ts";
+import { patchStatus } from "../../kube/patch-status.ts";
 import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
-import { userDeletionStep, type UserDeletionStep } from "../../plan/user/user-deletion.ts";
+import { ownsAccount, userDeletionStep, type UserDeletionStep } from "../../plan/user/user-deletion.ts";
 import { userStatus } from "../../plan/user/user-status.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { MAX_DELETED_USERS } from "../../types/cluster/etcd-cluster-status.ts";
+import { userName } from "../../types/user/user-names.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
@@ -27,11 +31,15 @@ export async function removeUser(
   const { client, informers, clock } = dependencies;
   if (!user.metadata.finalizers?.includes(FINALIZERS.user)) return undefined;
   const cluster = findUserCluster(dependencies, user);
-  let step: UserDeletionStep = (await isOrphaning(dependencies, user))
-    ? { kind: "Release" }
-    : userDeletionStep(user, cluster);
-  if (step.kind === "Observe" && cluster)
-    step = userDeletionStep(user, cluster, await observeAccount(dependencies, user, cluster));
+  const isKept = await isOrphaning(dependencies, user);
+  if (isKept && cluster) await recordDeletion(dependencies, cluster, user, "Kept");
+  let step: UserDeletionStep = isKept ? { kind: "Release" } : userDeletionStep(user, cluster);
+  if (step.kind === "Observe" && cluster) {
+    const account = await observeAccount(dependencies, user, cluster);
+    step = userDeletionStep(user, cluster, account);
+    if (!("problem" in account) && ownsAccount(user, account))
+      await recordDeletion(dependencies, cluster, user, "Deleted");
+  }
   if (step.kind === "Change" && cluster) {
     const changed = await changeUser(dependencies, user, cluster, step.changes);
     await failpoint("after-delete-user");
@@ -44,6 +52,21 @@ export async function removeUser(
   }
   await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isDesired: false }, informers.users);
   return undefined;
+}
+
+/** Updates `status.deletedUsers` while the finalizer holds. A failover revokes no user without that record. */
+async function recordDeletion(
+  { client, informers }: ControllerDependencies,
+  cluster: EtcdCluster,
+  user: EtcdUser,
+  fate: "Deleted" | "Kept",
+): Promise<void> {
+  const { deletedUsers: recorded = [], ...status } = cluster.status ?? {};
+  const name = userName(user);
+  if (recorded.includes(name) === (fate === "Deleted")) return;
+  const deletedUsers =
+    fate === "Deleted" ? [...recorded, name].slice(-MAX_DELETED_USERS) : recorded.filter((other) => other !== name);
+  await patchStatus(client, clusterKind, cluster, { ...status, deletedUsers }, informers.clusters);
 }
 
 /**

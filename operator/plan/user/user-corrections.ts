@@ -26,6 +26,8 @@ export interface RestoredUsers {
   readonly declared: ReadonlyMap<string, DeclaredUser>;
   /** Set after a failover that has read the old primary. */
   readonly limits: ReadonlyMap<string, UserLimit> | undefined;
+  /** The users that the old primary has deleted. Having no EtcdUser there is no evidence of that. */
+  readonly deleted: ReadonlySet<string>;
   readonly removesUsers: boolean;
 }
 
@@ -66,7 +68,7 @@ function correctUser(user: string, users: RestoredUsers): UserCorrection | undef
   // No EtcdUser made this user, or it does not exist.
   if (role === undefined) return undefined;
   const ownRole = limit?.account?.roles[0] ?? role;
-  const isRevoked = users.limits !== undefined && (!limit || !roles.includes(ownRole));
+  const isRevoked = users.limits !== undefined && (limit ? !roles.includes(ownRole) : users.deleted.has(user));
   if (isRevoked || (users.removesUsers && !declared)) return { kind: "Delete", user, role };
   if (!limit?.account && password === undefined) return undefined;
   return {

@@ -34,12 +34,14 @@ export function userDeletionStep(
   if (!account) return { kind: "Observe" };
   if ("problem" in account)
     return { kind: "Wait", message: `cannot delete the user from EtcdCluster ${name}: ${account.problem}` };
-  // The former primary may have given the name to another user.
-  const isOwn =
-    user.status?.fromStandby?.generation === undefined || account.roles?.includes(userRole(user.metadata.name));
   const changes: readonly AccountChange[] = [
-    ...(account.roles && isOwn ? [{ kind: "DeleteUser" } as const] : []),
+    ...(account.roles && ownsAccount(user, account) ? [{ kind: "DeleteUser" } as const] : []),
     ...(account.permissions ? [{ kind: "DeleteRole" } as const] : []),
   ];
   return changes.length > 0 ? { kind: "Change", changes } : { kind: "Release" };
+}
+
+/** Checks whether the user of this name is the EtcdUser's own. A former primary may have given the name to another one. */
+export function ownsAccount({ metadata, status }: EtcdUser, { roles }: UserAccount): boolean {
+  return status?.fromStandby?.generation === undefined || roles?.includes(userRole(metadata.name)) === true;
 }

@@ -25,12 +25,13 @@ import { failoverWarning } from "../standby/failover-warning.ts";
 import { fence, markFenced, markReplaced } from "../standby/fence.ts";
 import { openPartner, readPartner, type Site } from "../standby/partner-site.ts";
 import { readAccess, type SiteAccess } from "../standby/read-access.ts";
-import { lateRevocations, recordRevocations, revocationPlan } from "../standby/revocations.ts";
+import { confirmRevocations, lateRevocations, recordRevocations, revocationPlan } from "../standby/revocations.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 
 interface Flags extends RecoveryFlags {
   readonly partnerContext?: string;
   readonly keepLogins?: true;
+  readonly revoke?: readonly string[];
 }
 
 /** The old site's Kubernetes is often down, and must not delay the failover. */
@@ -48,6 +49,11 @@ export function addFailover(program: Command, open: OpenSession): void {
     .option(
       "--keep-logins",
       "leave the users as the standby has them, even if the old primary has revoked their access",
+    )
+    .option(
+      "--revoke <user>",
+      "delete this user, although the old primary has no record of its deletion; may be repeated",
+      (user: string, users: readonly string[] = []) => [...users, user],
     )
     .option("--member <pod>", "the member to promote (default: the most recent intact one)")
     .option("--instead-of <pods>", INSTEAD_OF_HELP)
@@ -75,13 +81,13 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   if (!isRefused) failoverChoice(cluster, flags);
   const store = flags.store === undefined ? undefined : await chooseStore(session, cluster.metadata.name, flags.store);
   const access = await readOldAccess(old, flags);
-  const revoked = await revocationPlan(site, access);
-  const lines = [...(await failoverWarning(session, cluster, store)), ...revoked, ...oldSiteState(site, old)];
+  const revocations = await revocationPlan(site, access);
+  const lines = [...(await failoverWarning(session, cluster, store)), ...revocations, ...oldSiteState(site, old)];
   session.printNote(
     [`This makes ${cluster.metadata.name} the primary.`, ...lines, fencePlan(site, old, flags)].join("\n"),
   );
   if (flags.dryRun && isRefused) return;
-  if (!flags.dryRun && !flags.yes) await confirm(session);
+  const revoked = await confirmRevocations(site, access, flags);
   const fenced = typeof old === "string" || flags.dryRun ? undefined : old;
   const hasStopped = fenced !== undefined && (await fence(fenced));
   try {
@@ -90,7 +96,7 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
     if (fenced) {
       // The old site may have revoked more while the question was open.
       const last = await readOldAccess(fenced, flags);
-      await recordRevocations({ session, cluster: current }, typeof last === "string" ? access : last);
+      await recordRevocations({ session, cluster: current }, typeof last === "string" ? access : last, revoked);
     }
     await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced, hasStopped) : change);
   } catch (error) {

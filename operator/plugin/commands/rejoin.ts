@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Option, type Command } from "commander";
+import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
 import type { KubeMeta } from "../../kube/kube-object.ts";
 import { clusterKind } from "../../kube/kvorum-kinds.ts";
 import { CLUSTER_NAME_MAX, type EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
@@ -12,6 +13,8 @@ import { serialize } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import { wayBack, type SavedData } from "../replaced-data.ts";
 import type { OpenSession, Session } from "../session.ts";
+import { copyUsers } from "../standby/copy-users.ts";
+import { ownFlags } from "../standby/failover-advice.ts";
 import { annotationOption, lostLinks, replaceLinks, type LinkFlags } from "../standby/create-links.ts";
 import { joinProgress } from "../standby/join-progress.ts";
 import { linkServiceName } from "../standby/link-service.ts";
@@ -70,10 +73,24 @@ async function rejoin(open: OpenSession, name: string, flags: Flags): Promise<vo
       writes: [{ kind: clusterKind, object }],
       progress: async () => joinProgress(await session.cluster(name)),
     });
+    if (folder !== undefined) rmSync(folder, { recursive: true });
+    if (!flags.dryRun) await bringUsers(primary, original, flags);
   } finally {
     printSaved(original, saved, flags);
   }
-  if (folder !== undefined) rmSync(folder, { recursive: true });
+}
+
+/** A standby's operator issues Secrets only once the site has joined. */
+async function bringUsers(primary: Site, site: Site, flags: Flags): Promise<void> {
+  const { session, cluster } = site;
+  const contexts = `${ownFlags(primary.session)} --partner-context ${shellQuote(session.context ?? "CONTEXT")}`;
+  const command = `kubectl kvorum copy-users ${primary.cluster.metadata.name}${contexts}`;
+  const advice = `To give ${cluster.metadata.name} the EtcdUsers of its primary, run "${command}".`;
+  if (!flags.wait) return session.printNote(advice);
+  await copyUsers(primary, site, flags).catch((error: unknown) => {
+    session.printNote(advice);
+    throw error;
+  });
 }
 
 /** Returns the primary, or throws if the site's volumes must stay. */
@@ -112,7 +129,7 @@ async function warning(site: Site, primary: Site, store: string | undefined, fla
   const linking = `It creates the load balancers ${links.join(", ")}, and gives their hosts to ${other}, which then restarts its members one at a time.`;
   return [
     `This deletes ${describeData(cluster)} with its PVCs (${names || "none"}), and creates it again as a standby.`,
-    `It gets the data and the CA of ${describeData(primary.cluster)} in the context ${flags.partnerContext}.`,
+    `It gets the data, the CA and the EtcdUsers of ${describeData(primary.cluster)} in the context ${flags.partnerContext}.`,
     ...(filled.length > 0 ? data : []),
     ...(links.length > 0 ? [linking] : []),
   ].join("\n");

@@ -11,6 +11,7 @@ import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import { matchesSpec } from "../../types/user/matches-spec.ts";
 import { userName } from "../../types/user/user-names.ts";
 import { follow, reread, WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
+import type { OutputFormat } from "../output.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Session } from "../session.ts";
 import type { Site } from "./partner-site.ts";
@@ -29,6 +30,8 @@ const FAILURE_REASONS = new Set([
 export interface CopyFlags {
   readonly prune?: true;
   readonly timeout?: number;
+  /** Set if the standard output is taken by objects. */
+  readonly output?: OutputFormat;
 }
 
 /** Returns the option `--prune`. */
@@ -37,7 +40,7 @@ export function pruneOption(): Option {
 }
 
 /** Gives the standby the primary's EtcdUsers and their passwords, and waits until each matches. */
-export async function copyUsers(primary: Site, standby: Site, { prune, timeout }: CopyFlags): Promise<void> {
+export async function copyUsers(primary: Site, standby: Site, { prune, timeout, output }: CopyFlags): Promise<void> {
   const { session } = primary;
   const { name } = primary.cluster.metadata;
   const users = await listUsers(primary);
@@ -46,7 +49,16 @@ export async function copyUsers(primary: Site, standby: Site, { prune, timeout }
     else if (prune) await deleteCopy(standby, copy, timeout);
     else session.printNote(`warning: ${leftoverMessage(name, copy)}`);
   }
-  for (const user of users) await copyWithPassword(session, standby, user, timeout);
+  for (const user of users) {
+    const ready = findCondition(user.status?.conditions, "Ready");
+    // After a failover, the standby's site may have the only correct spec and password.
+    if (ready?.reason === "Stale")
+      session.printNote(`warning: EtcdUser ${user.metadata.name} is not copied: ${ready.message}`);
+    else
+      session.streams[output ? "stderr" : "stdout"].write(
+        `${await copyWithPassword(session, standby, user, timeout)}\n`,
+      );
+  }
 }
 
 /** Throws if the standby has an EtcdUser whose user the primary has deleted. No wait ends that obstacle to a switchover. */
@@ -119,12 +131,9 @@ async function copyWithPassword(
   standby: Site,
   user: EtcdUser,
   timeoutMs: number | undefined,
-): Promise<void> {
+): Promise<string> {
   const { metadata, spec, status } = user;
   const ready = findCondition(status?.conditions, "Ready");
-  // After a failover, the standby's site may have the only correct spec and password.
-  if (ready?.reason === "Stale")
-    return session.printNote(`warning: EtcdUser ${metadata.name} is not copied: ${ready.message}`);
   const password = spec.login === "Password" ? await readPassword(session, user) : undefined;
   // Without authentication, neither site issues a Secret.
   if (spec.login === "Password" && password === undefined && ready?.reason !== "AuthDisabled")
@@ -132,8 +141,7 @@ async function copyWithPassword(
   const copy = await copyUser(standby, user);
   // Otherwise the standby's AuthDisabled is outdated, as just after authentication was turned on.
   const isAuthDisabled = ready?.reason === "AuthDisabled";
-  const result = await follow(session, () => copyPassword(standby.session, copy, password, isAuthDisabled), timeoutMs);
-  session.streams.stdout.write(`${result}\n`);
+  return follow(session, () => copyPassword(standby.session, copy, password, isAuthDisabled), timeoutMs);
 }
 
 async function copyUser({ session, cluster }: Site, user: EtcdUser): Promise<EtcdUser> {

@@ -16,6 +16,7 @@ export async function failoverWarning(
     partner?.lastSyncTime === undefined ? "at an unknown time" : relativeTime(partner.lastSyncTime, Date.now());
   const silent = members.filter(({ phase }) => phase !== "Running").map(({ name }) => name);
   const possible = findCondition(conditions, "FailoverPossible");
+  const missing = partner?.missingUsers;
   const fate =
     store === undefined ? "keeps their volumes" : `backs their volumes up to ${store}, and then replaces them`;
   return [
@@ -23,6 +24,11 @@ export async function failoverWarning(
     ...(silent.length > 0 ? [`The operator cannot compare ${silent.join(", ")}, so it ${fate}.`] : []),
     `The standby was last level with the primary ${age}. Writes that were acknowledged since then may be lost.`,
     ...(await userAgreement(session, cluster)),
+    ...(missing
+      ? [
+          `${cluster.metadata.name} has no Secret for these users until you create their EtcdUsers: ${missing.join(", ")}.`,
+        ]
+      : []),
     ...(possible ? [`FailoverPossible is ${possible.status}: ${possible.message}.`] : []),
   ];
 }

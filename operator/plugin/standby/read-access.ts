@@ -6,6 +6,7 @@ import { KubeError } from "../../kube/kube-error.ts";
 import { clusterKind, userKind } from "../../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { findCondition } from "../../types/condition.ts";
+import { FINALIZERS } from "../../types/names.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AllowedUser, Revocations } from "../../types/user/revocations.ts";
 import { userName } from "../../types/user/user-names.ts";
@@ -13,7 +14,7 @@ import type { Session } from "../session.ts";
 import type { Site } from "./partner-site.ts";
 
 /** Who may log in according to a site's Kubernetes. */
-export type SiteAccess = Omit<Revocations, "quorumLostAt">;
+export type SiteAccess = Required<Omit<Revocations, "quorumLostAt">>;
 
 interface ReadOptions {
   /** Whether to leave out a spec or a password that the site's operator does not apply. */
@@ -34,13 +35,20 @@ export async function readAccess({ session, cluster }: Site, options: ReadOption
     // The deletion of a namespace takes the EtcdUsers with it, and revokes nothing.
     if (current.metadata.deletionTimestamp !== undefined) return `${name} is being deleted`;
     const owners = items.filter(
-      ({ metadata, spec, status }) =>
-        spec.clusterRef.name === name &&
-        metadata.deletionTimestamp === undefined &&
-        findCondition(status?.conditions, "Ready")?.reason !== "NameTaken",
+      ({ spec, status }) =>
+        spec.clusterRef.name === name && findCondition(status?.conditions, "Ready")?.reason !== "NameTaken",
     );
-    const users = await Promise.all(owners.map((user) => allowedUser(session, user, options)));
-    return { isAuthEnabled: requiresAuth(current), users };
+    const live = owners.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
+    const users = await Promise.all(live.map((user) => allowedUser(session, user, options)));
+    const leaving = owners.filter(
+      (user) => !live.includes(user) && !user.metadata.finalizers?.includes(FINALIZERS.orphan),
+    );
+    const recorded = new Set([...(current.status?.deletedUsers ?? []), ...leaving.map(userName)]);
+    return {
+      isAuthEnabled: requiresAuth(current),
+      users,
+      deleted: [...recorded.difference(new Set(live.map(userName)))],
+    };
   } catch (error) {
     if (error instanceof KubeError || error instanceof ConnectionError) return error.message;
     throw error;

@@ -5,6 +5,7 @@ import { secretKind } from "../../kube/kinds.ts";
 import { KubeError } from "../../kube/kube-error.ts";
 import { ownerReference } from "../../resources/owned-metadata.ts";
 import { REVOCATIONS_KEY, revocationsSecretName, type AllowedUser } from "../../types/user/revocations.ts";
+import { confirm, type ChangeFlags } from "../change.ts";
 import { PluginError } from "../plugin-error.ts";
 import { ignoreForbidden } from "../status/stale-status.ts";
 import { partnerName } from "./failover-advice.ts";
@@ -17,9 +18,34 @@ export async function revocationPlan(site: Site, allowed: SiteAccess | string): 
   if (typeof allowed === "string")
     return [`Logins that ${other} has revoked since the last sync will still work, because ${allowed}.`];
   return [
-    `The users keep only the access that the EtcdUsers of ${other} allow, and get their passwords. Users that no EtcdUser made stay.`,
+    `The users keep only the access that the EtcdUsers of ${other} allow, and get their passwords. Users that ${other} has deleted are deleted.`,
     ...(await differences(site, allowed)),
   ];
+}
+
+/**
+ * Asks for the confirmation of a failover. Returns the users that a person revokes although no deletion is recorded: those
+ * of `--revoke`, or else those of the answers.
+ */
+export async function confirmRevocations(
+  site: Site,
+  allowed: SiteAccess | string,
+  { revoke, yes, dryRun }: ChangeFlags & { readonly revoke?: readonly string[] },
+): Promise<readonly string[]> {
+  const undecided = await undecidedUsers(site, allowed);
+  const unknown = revoke?.find((name) => !undecided.includes(name));
+  if (unknown !== undefined)
+    throw new PluginError(
+      `--revoke names ${unknown}, but only these users are in doubt: ${undecided.join(", ") || "none"}`,
+    );
+  const open = revoke ? [] : undecided;
+  if (yes || dryRun) {
+    if (open.length > 0) site.session.printNote(`These users stay, unless --revoke names them: ${open.join(", ")}.`);
+    return revoke ?? [];
+  }
+  const questions = open.map((name) => `Has ${partnerName(site.cluster)} deleted the user ${name}?`);
+  const answers = await confirm(site.session, questions);
+  return revoke ?? open.filter((_, index) => answers[index]);
 }
 
 /** Warns of what may be a revocation in a site that is fenced only now. The new primary may have changed it instead. */
@@ -34,13 +60,18 @@ export async function lateRevocations(site: Site, allowed: SiteAccess | string):
  * Gives the standby's operator the access that the old primary allowed, for the current outage. Without it, this only
  * removes the record of an earlier attempt.
  */
-export async function recordRevocations({ session, cluster }: Site, allowed: SiteAccess | string): Promise<void> {
+export async function recordRevocations(
+  { session, cluster }: Site,
+  allowed: SiteAccess | string,
+  revoked: readonly string[],
+): Promise<void> {
   const key = session.key(revocationsSecretName(cluster.metadata.name));
   try {
     const earlier = await session.client.find(secretKind, key).catch(ignoreForbidden);
     if (earlier) await deleteObject(session.client, secretKind, earlier, "same-object");
     if (typeof allowed === "string") return;
-    const text = JSON.stringify({ quorumLostAt: cluster.status?.quorumLostAt, ...allowed });
+    const deleted = [...allowed.deleted, ...revoked];
+    const text = JSON.stringify({ quorumLostAt: cluster.status?.quorumLostAt, ...allowed, deleted });
     // Blocking the cluster's deletion would need a further permission.
     const metadata = { ...key, ownerReferences: [{ ...ownerReference(cluster), blockOwnerDeletion: false }] };
     const secret = { metadata, data: secretData({ [REVOCATIONS_KEY]: text }) };
@@ -63,11 +94,23 @@ async function differences(site: Site, allowed: SiteAccess): Promise<readonly st
   };
   const turnsAuthOn = allowed.isAuthEnabled && site.cluster.status?.auth?.enabled !== true;
   return [
-    ...list("deleted", (_user, old) => !old),
+    ...list("deleted", ({ name }) => allowed.deleted.includes(name)),
+    ...list("no EtcdUser and no recorded deletion", (user) => isUndecided(allowed, user)),
     ...list("another password", ({ password }, old) => (old?.password ?? password) !== password),
     ...list("other permissions", ({ access }, old) => !isDeepStrictEqual(old?.access ?? access, access)),
     ...(turnsAuthOn ? [`  authentication is on in ${other}`] : []),
   ];
+}
+
+/** Lists the users that have an EtcdUser only in the standby's site. It may never have been copied, so they stay. */
+async function undecidedUsers(site: Site, allowed: SiteAccess | string): Promise<readonly string[]> {
+  if (typeof allowed === "string") return [];
+  const own = await readAccess(site, { omitsStale: false });
+  return typeof own === "string" ? [] : own.users.filter((user) => isUndecided(allowed, user)).map(({ name }) => name);
+}
+
+function isUndecided(allowed: SiteAccess, user: AllowedUser): boolean {
+  return !findUser(allowed, user) && !allowed.deleted.includes(user.name);
 }
 
 function findUser({ users }: SiteAccess, { name }: AllowedUser): AllowedUser | undefined {

@@ -4,7 +4,7 @@ import { RUNBOOKS } from "../../types/cluster/runbook.ts";
 import { LABELS, MEMBER_COMPONENT } from "../../types/names.ts";
 import { awaitsRejoin } from "../standby/unfenced-primary.ts";
 import { unseenPartner } from "../standby/unseen-partner.ts";
-import { editCluster, inBothSites, inOtherSite, kubectl, type Target } from "./next-command.ts";
+import { editCluster, inBothSites, inOtherSite, inPrimary, kubectl, type Target } from "./next-command.ts";
 import type { Problem } from "./problem.ts";
 
 type Advice = Pick<Problem, "remedy" | "command">;
@@ -40,6 +40,7 @@ const COMMANDS: readonly (readonly [Command, readonly ClusterReason[]])[] = [
     (target) => (followsPartner(target.cluster) ? describeCluster(target) : otherStatus(target)),
     ["StandbyBehind", "SwitchoverBlocked", "FailoverImpeded"],
   ],
+  [(target) => inPrimary(target, "copy-users"), ["UsersMissing"]],
   [(target) => inBothSites(target, "rejoin"), ["PartnerIsPrimary"]],
   // Only the site that has failed over knows which one is the old primary.
   [

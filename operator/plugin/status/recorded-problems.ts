@@ -22,6 +22,7 @@ const PROBLEM_CONDITIONS: readonly (readonly [ClusterConditionType, Condition["s
   ["StandbyInSync", "Unknown", "Degraded"],
   ["FailoverPossible", "False", "Warning"],
   ["FailoverPossible", "Unknown", "Warning"],
+  ["UsersMissing", "True", "Warning"],
   ["SwitchoverPossible", "False", "Warning"],
   ["SpaceLow", "True", "Warning"],
   ["VolumesKept", "True", "Warning"],

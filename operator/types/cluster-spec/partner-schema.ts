@@ -40,6 +40,9 @@ export const PARTNER = {
   },
 } as const satisfies Schema;
 
+/** The most names in `status.partner.missingUsers`. */
+export const MAX_MISSING_USERS = 20;
+
 /** `EtcdCluster.status.partner`. */
 export const PARTNER_STATUS = {
   type: "object",
@@ -60,6 +63,12 @@ export const PARTNER_STATUS = {
     lagRevisions: int64(
       "How many revisions the standby's newest member was behind the primary. Absent if no member of one site responds, or if the standby is not behind and is not known to share the primary's history.",
     ),
+    missingUsers: {
+      type: "array",
+      description: "The first users that have a working EtcdUser in the other site, and none in this one.",
+      maxItems: MAX_MISSING_USERS,
+      items: { type: "string" },
+    },
     lastSyncTime: time("A member of the standby has received every write that was acknowledged before this time."),
   },
 } as const satisfies Schema;

@@ -13,6 +13,7 @@ export const CLUSTER_CONDITIONS = {
   PolicyApplied:
     "Every member enforces the current spec.limits and spec.audit. A cluster without them lacks this condition.",
   DataDamaged: "A member has found damage in its data. Present only while it is True.",
+  UsersMissing: "One of the two sites lacks an EtcdUser that the other has. Present only while it is True.",
   VolumesKept: "A volume that no member uses may hold the last copy of writes. Present only while it is True.",
   MajorityColocated:
     "One node, or one zone of several, runs a majority of the voters. Other clusters lack this condition.",

@@ -49,6 +49,7 @@ export const CLUSTER_REASONS = {
     "a failover would be refused, would need a backup store, or would leave a cluster that rejects writes",
   SwitchingOver: "the standby and the primary are swapping their roles",
   SwitchoverBlocked: "the sites are not both healthy and level, or their settings differ",
+  UsersMissing: "a user has an EtcdUser in only one of the two sites",
   AsWanted: "the cluster matches its spec",
   ScalingUp: "members are being added",
   ScalingDown: "members are being removed",

@@ -76,6 +76,8 @@ const RESTORING = {
 
 /** The most findings that the status lists for one member. Its log has all of them. */
 export const MAX_FINDINGS = 4;
+/** The most names in `status.deletedUsers`. */
+export const MAX_DELETED_USERS = 200;
 
 const DAMAGE = {
   type: "object",
@@ -315,6 +317,13 @@ export const ETCD_CLUSTER_STATUS = {
     authFromStandby: flag(
       "True from the time as a standby until spec.auth.enabled has matched the new primary's data. Meanwhile, the operator does not apply that field.",
     ),
+    deletedUsers: {
+      type: "array",
+      description:
+        "The last users that were deleted with their EtcdUsers since this site became the primary. A failover deletes them in the standby too.",
+      maxItems: MAX_DELETED_USERS,
+      items: { type: "string" },
+    },
     pendingAccess: PENDING_ACCESS,
     operation: OPERATION,
     members: {

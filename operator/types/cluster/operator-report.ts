@@ -20,6 +20,10 @@ export interface OperatorReport {
   readonly switchover?: Finding;
   /** Only a standby has it. */
   readonly failover?: Finding;
+  /** The users for which this site has a working EtcdUser. */
+  readonly users?: readonly string[];
+  /** Those of the other site's report for which this site has no EtcdUser. */
+  readonly missingUsers?: readonly string[];
 }
 
 /** A report as a pod returns it. */

@@ -41,6 +41,7 @@ const PAGES: Readonly<Record<string, readonly ClusterReason[]>> = {
     "Fenced",
     "StandbyBlocked",
     "SwitchoverBlocked",
+    "UsersMissing",
   ],
 };
 

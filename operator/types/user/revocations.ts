@@ -8,8 +8,10 @@ export interface Revocations {
   /** The outage of that failover, as in `spec.recovery`. */
   readonly quorumLostAt: string;
   readonly isAuthEnabled: boolean;
-  /** All of its EtcdUsers. Any other user that an EtcdUser made has been deleted. */
+  /** All of its EtcdUsers. */
   readonly users: readonly AllowedUser[];
+  /** The users that it has deleted. A stored record without this list revokes every user that `users` lacks. */
+  readonly deleted?: readonly string[];
 }
 
 /** An EtcdUser of the old primary. A part that its operator did not apply is absent. */

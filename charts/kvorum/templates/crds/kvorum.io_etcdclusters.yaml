@@ -2910,6 +2910,12 @@ spec:
                       type: integer
                       format: int64
                       description: How many revisions the standby's newest member was behind the primary. Absent if no member of one site responds, or if the standby is not behind and is not known to share the primary's history.
+                    missingUsers:
+                      type: array
+                      description: The first users that have a working EtcdUser in the other site, and none in this one.
+                      maxItems: 20
+                      items:
+                        type: string
                     lastSyncTime:
                       type: string
                       format: date-time
@@ -3040,6 +3046,12 @@ spec:
                 authFromStandby:
                   type: boolean
                   description: True from the time as a standby until spec.auth.enabled has matched the new primary's data. Meanwhile, the operator does not apply that field.
+                deletedUsers:
+                  type: array
+                  description: The last users that were deleted with their EtcdUsers since this site became the primary. A failover deletes them in the standby too.
+                  maxItems: 200
+                  items:
+                    type: string
                 pendingAccess:
                   type: object
                   description: Present from the permit for restored data until its users and its authentication have been corrected. Meanwhile, a cluster with authentication refuses its clients.
@@ -3341,7 +3353,7 @@ spec:
                 conditions:
                   type: array
                   description: The latest observations of the object's state, one per condition type.
-                  maxItems: 34
+                  maxItems: 36
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - type

@@ -11,6 +11,7 @@ import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import { isAwaitingPartner } from "../../../types/cluster/partner-state.ts";
 import { memberClientUrl, podName, type ClusterAddress } from "../../../types/names.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
+import { siteUsers } from "../../user/site-users.ts";
 import { partnerAccess } from "../cluster-clients.ts";
 import type { IdentityProber } from "../identity-prober.ts";
 import { observedMembers, type ProbedPod } from "./probe-members.ts";
@@ -80,6 +81,7 @@ export async function observePartner(
     release: own.objects.settings.compatibility,
     pods,
     report: probed.flatMap(({ report }) => report ?? []).toSorted((a, b) => a.ageMs - b.ageMs)[0],
+    users: siteUsers(dependencies, cluster),
     misplaced,
     probedMs: own.probedMs,
     lastSyncTime: status?.partner?.lastSyncTime,

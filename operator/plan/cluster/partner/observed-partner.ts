@@ -31,12 +31,24 @@ export interface Partner extends ClusterAddress {
   readonly pods: readonly PartnerPod[];
   /** The newest report of the partner's operator that one of its pods has. */
   readonly report: ReceivedReport | undefined;
+  /** This site's EtcdUsers, beside the partner's. */
+  readonly users?: SiteUsers;
   /** An own member that was added for the other role, by a request that a switchover has overtaken. */
   readonly misplaced: { readonly id: HexId; readonly ordinal: number | undefined } | undefined;
   /** The time before the first member was probed. */
   readonly probedMs: number;
   /** `status.partner.lastSyncTime`. */
   readonly lastSyncTime: string | undefined;
+}
+
+/** User names in etcd, for the comparison of two sites. */
+export interface SiteUsers {
+  /** Those that have an EtcdUser in this site. */
+  readonly declared: readonly string[];
+  /** Those of them that exist, as far as their EtcdUsers know. */
+  readonly working: readonly string[];
+  /** `status.partner.missingUsers`. */
+  readonly recordedMissing: readonly string[];
 }
 
 /** One pod of the other site. */

@@ -3,6 +3,7 @@ import { truncateMessage } from "../../backup/status-message.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { failoverFinding } from "./failover-possible.ts";
+import { missingUsers, reportedUsers } from "./missing-users.ts";
 import { isPaired, type Partner } from "./observed-partner.ts";
 import { switchoverFinding } from "./switchover-possible.ts";
 
@@ -23,6 +24,8 @@ export function operatorReport(observation: Observation, decision: Decision): Op
     hasHadData,
     switchover: shortened(switchoverFinding(observation, partner, decision)),
     ...(role === "Standby" && { failover: shortened(failoverFinding(observation)) }),
+    users: reportedUsers(partner),
+    missingUsers: missingUsers(partner),
   };
 }
 

@@ -6,11 +6,12 @@ import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
 import { isOutOfReach, unhealthyPodMessage } from "../member-pod.ts";
 import { hasServingQuorum } from "../quorum.ts";
+import { missingUsers, usersCondition } from "./missing-users.ts";
 import { dependsOnPartner, isPaired, partnerPrimary, type Partner } from "./observed-partner.ts";
 import { possibleConditions } from "./possible-conditions.ts";
 import { hasDiverged, isLevel, membersByRole, partnerProblem, switchoverCount } from "./site-members.ts";
 
-type Update = ConditionUpdate<"StandbyInSync" | "SwitchoverPossible" | "FailoverPossible"> & {
+type Update = ConditionUpdate<"StandbyInSync" | "SwitchoverPossible" | "FailoverPossible" | "UsersMissing"> & {
   readonly reason: ClusterReason;
 };
 
@@ -36,6 +37,7 @@ export function partnerStatus(
   // The sites are probed at different times, so a level standby can seem to be ahead. Any other one has no lag to report.
   const hasLag = primary.length > 0 && standby.length > 0 && (hasCommonHistory || lead > 0);
   const authRevision = Math.max(0, ...standby.filter(isLevel).map(({ site }) => site?.authRevision ?? 0));
+  const missing = missingUsers(observation.partner);
   return {
     name,
     namespace,
@@ -43,6 +45,7 @@ export function partnerStatus(
     switchovers: switchoverCount(observation),
     ...(role === "Standby" && authRevision > 0 && { authRevision }),
     ...(hasLag && { lagRevisions }),
+    ...(missing.length > 0 && { missingUsers: missing }),
     ...(lastSyncTime !== undefined && { lastSyncTime }),
   };
 }
@@ -52,7 +55,7 @@ export function partnerConditions(observation: Observation, decision: Decision):
   const { partner } = observation;
   if (!partner || !isPaired(observation)) return [];
   const inSync = { type: "StandbyInSync", ...syncState(observation, partner) } as const;
-  return [inSync, ...possibleConditions(observation, partner, decision)];
+  return [inSync, ...possibleConditions(observation, partner, decision), ...usersCondition(observation, partner)];
 }
 
 function syncState(observation: Observation, { name, role, pods, lastSyncTime }: Partner): Omit<Update, "type"> {

@@ -35,6 +35,7 @@ const OPTIONAL_CONDITIONS: readonly string[] = [
   "StandbyInSync",
   "SwitchoverPossible",
   "FailoverPossible",
+  "UsersMissing",
 ];
 
 /** The inputs of `clusterStatus` that are not part of the observation. */
@@ -67,6 +68,7 @@ export function clusterStatus(
     partner: previousPartner,
     seeding: _seeding,
     lastFailover: _lastFailover,
+    deletedUsers,
     ...preserved
   } = previousStatus;
   const isAuthOn = desired.auth && (desired.auth.isEnabled ?? previousAuth?.enabled);
@@ -110,6 +112,8 @@ export function clusterStatus(
     },
     ...(isAuthOn !== undefined && { auth: { enabled: isAuthOn } }),
     ...(desired.auth?.isFromStandby && { authFromStandby: true }),
+    // The other site may create these users again.
+    ...(deletedUsers && partner?.role !== "Standby" && { deletedUsers }),
     members: withSurvivors(memberStatuses, observation, decision),
     ...highestRevision(previousStatus, memberStatuses),
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),

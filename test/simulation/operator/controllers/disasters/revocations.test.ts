@@ -20,7 +20,7 @@ async function cutAndRevoke(isAuthEnabled = true, fields = {}) {
   course.simulation.objects.delete("users", "uncopied");
   course.primary.userAdd({ name: "manual", password: "manual" });
   await course.cutLink();
-  course.recordRevocations(ALLOWED, fields);
+  course.recordRevocations(ALLOWED, { deleted: ["gone", "uncopied"], ...fields });
   const { gone: _gone, uncopied: _uncopied, changed, narrowed, ...others } = course.logins;
   return {
     ...others,
@@ -61,6 +61,15 @@ test("a restore of the standby's data does not undo them", async () => {
   };
   await course.restoreInPlace();
   expect(course.logins).toEqual(expected);
+});
+
+test.each([
+  ["stays", { deleted: ["uncopied"] }, true],
+  ["is deleted by a stored record that lists no deletions", { deleted: undefined }, false],
+])("a user of which the old primary has neither an EtcdUser nor a deletion %s", async (_, fields, stays) => {
+  await cutAndRevoke(true, fields);
+  await course.failOver();
+  expect(["gone", "uncopied"].map((name) => name in course.logins)).toEqual([stays, false]);
 });
 
 test("the record of another outage is deleted, and revokes nothing", async () => {

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { BUCKET, etcdBackupStore } from "../../../../support/operator/operator-objects.ts";
+import { BUCKET, etcdBackupStore, etcdUser } from "../../../../support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();
@@ -81,6 +81,20 @@ test("rejoin deletes the old site's volumes, and creates it again without its fe
     [],
     ["config"],
   ]);
+});
+
+test.each([
+  ["copies the primary's EtcdUsers, and says how to finish that", "", ["east"], 1],
+  ["with --no-wait says how to copy them", " --no-wait", [], 0],
+])("rejoin %s", async (_, flags, copies, expectedCode) => {
+  failOver();
+  west.objects.create("users", etcdUser({ clusterRef: { name: "west" } }, "app"));
+  east.kube.store.onChange(
+    ({ type, object }) => type === "ADDED" && object.kind === "EtcdCluster" && queueMicrotask(join),
+  );
+  const { code, stderr } = await run(`${REJOIN} --yes${flags}`);
+  expect([code, east.objects.list("users").map(({ spec }) => spec.clusterRef.name)]).toEqual([expectedCode, copies]);
+  expect(stderr).toContain("kubectl kvorum copy-users west --context west -n ns --partner-context east");
 });
 
 test.each([

@@ -21,7 +21,12 @@ function revokeInEast() {
   const conditions = [condition("RecoveryPossible", "True", "SurvivorFound")];
   west.create("Standby", { clusterID: "c1", quorumLostAt, members, conditions });
   const auth = { enabled: true };
-  east.create("Primary", { clusterID: "c1", auth, conditions: [condition("Paused", "True", "Paused")] });
+  east.create("Primary", {
+    clusterID: "c1",
+    auth,
+    deletedUsers: ["gone", "app"],
+    conditions: [condition("Paused", "True", "Paused")],
+  });
   addUser(west, "gone");
   addUser(west, "app", { password: "old" });
   addUser(east, "app", { password: "new" });
@@ -43,7 +48,7 @@ test("failover names the revocations, and records them before its request", asyn
   expect(stderr).toContain("  deleted in east: gone\n  another password in east: app\n  authentication is on in east");
   expect([code, west.writes.map(({ verb }) => verb)]).toEqual([0, ["create", "patch"]]);
   const app = { name: "app", password: "new", access: { etcdUser: "app", permissions, roles: [] } };
-  expect(recorded()).toEqual({ quorumLostAt, isAuthEnabled: true, users: [app] });
+  expect(recorded()).toEqual({ quorumLostAt, isAuthEnabled: true, users: [app], deleted: ["gone"] });
 });
 
 test("a deletion that waits for a quorum counts, and so does one just before the fence", async () => {
@@ -51,7 +56,25 @@ test("a deletion that waits for a quorum counts, and so does one just before the
   east.objects.patch("users", "app", { metadata: { finalizers: ["kvorum.io/user"] } });
   east.after("patch", () => east.objects.delete("users", "app"));
   await run(FAILOVER);
-  expect(recorded().users).toEqual([]);
+  expect(recorded()).toMatchObject({ users: [], deleted: ["gone", "app"] });
+});
+
+test.each([
+  ["stays with --yes", " -y", [], [], "These users stay, unless --revoke names them: uncopied"],
+  ["goes with --revoke", " -y --revoke uncopied", [], ["uncopied"], "no recorded deletion in east: uncopied"],
+  ["stays without an answer", "", ["y\n"], [], "Has east deleted the user uncopied?"],
+  ["goes with the answer yes", "", ["y\ny\n"], ["uncopied"], "Has east deleted the user uncopied?"],
+])("a user that east has no record of %s", async (_, flags, answers, revoked, text) => {
+  revokeInEast();
+  addUser(west, "uncopied");
+  const { stderr } = await run(FAILOVER.replace(" -y", flags), answers);
+  expect([recorded().deleted, stderr]).toEqual([["gone", ...revoked], expect.stringContaining(text)]);
+});
+
+test("--revoke with another user's name fences nothing", async () => {
+  revokeInEast();
+  const { code, stderr } = await run(`${FAILOVER} --revoke app`);
+  expect([code, east.writes, stderr]).toEqual([1, [], expect.stringContaining("in doubt: none")]);
 });
 
 test("what the old primary did not apply sets no limit", async () => {
