@@ -25,7 +25,13 @@ import { failoverWarning } from "../standby/failover-warning.ts";
 import { fence, markFenced, markReplaced } from "../standby/fence.ts";
 import { openPartner, readPartner, type Site } from "../standby/partner-site.ts";
 import { readAccess, type SiteAccess } from "../standby/read-access.ts";
-import { confirmRevocations, lateRevocations, recordRevocations, revocationPlan } from "../standby/revocations.ts";
+import {
+  confirmRevocations,
+  copyPasswords,
+  lateRevocations,
+  recordRevocations,
+  revocationPlan,
+} from "../standby/revocations.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 
 interface Flags extends RecoveryFlags {
@@ -96,7 +102,9 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
     if (fenced) {
       // The old site may have revoked more while the question was open.
       const last = await readOldAccess(fenced, flags);
-      await recordRevocations({ session, cluster: current }, typeof last === "string" ? access : last, revoked);
+      const allowed = typeof last === "string" ? access : last;
+      await recordRevocations({ session, cluster: current }, allowed, revoked);
+      if (typeof allowed !== "string") await copyPasswords(site, allowed);
     }
     await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced, hasStopped) : change);
   } catch (error) {

@@ -165,9 +165,7 @@ async function copyPassword(
   isAuthDisabled: boolean,
 ): Promise<Progress> {
   const { name } = user.metadata;
-  const stored = password === undefined ? undefined : await readPassword(session, user);
-  if (stored !== undefined && stored !== password)
-    await session.client.mergePatch(secretKind, session.key(name), { data: { password } });
+  const stored = password === undefined ? undefined : await setPassword(session, user, password);
   const { metadata, status } = await reread(session, userKind, user);
   const reported = findCondition(status?.conditions, "Ready");
   const ready = reported?.observedGeneration === metadata.generation ? reported : undefined;
@@ -176,6 +174,14 @@ async function copyPassword(
   const getsNoSecret = isAuthDisabled && ready?.reason === "AuthDisabled" && stored === undefined;
   const state = getsNoSecret || FAILURE_REASONS.has(ready?.reason ?? "") ? "Failed" : "Running";
   return { state, message: `EtcdUser ${name}: ${ready?.message ?? WAITING_FOR_OPERATOR.message}` };
+}
+
+/** Writes an encoded password into an EtcdUser's Secret, if that has been issued. Returns the one that it had. */
+export async function setPassword(session: Session, user: EtcdUser, password: string): Promise<string | undefined> {
+  const stored = await readPassword(session, user);
+  if (stored !== undefined && stored !== password)
+    await session.client.mergePatch(secretKind, session.key(user.metadata.name), { data: { password } });
+  return stored;
 }
 
 /** Returns the encoded password. A Secret of the same name that has another owner does not count. */

@@ -5,9 +5,11 @@ import { secretKind } from "../../kube/kinds.ts";
 import { KubeError } from "../../kube/kube-error.ts";
 import { ownerReference } from "../../resources/owned-metadata.ts";
 import { REVOCATIONS_KEY, revocationsSecretName, type AllowedUser } from "../../types/user/revocations.ts";
+import { userName } from "../../types/user/user-names.ts";
 import { confirm, type ChangeFlags } from "../change.ts";
 import { PluginError } from "../plugin-error.ts";
 import { ignoreForbidden } from "../status/stale-status.ts";
+import { listUsers, setPassword } from "./copy-users.ts";
 import { partnerName } from "./failover-advice.ts";
 import type { Site } from "./partner-site.ts";
 import { readAccess, type SiteAccess } from "./read-access.ts";
@@ -80,6 +82,20 @@ export async function recordRevocations(
     if (!(error instanceof KubeError)) throw error;
     const remedy = "repeat the command, or pass --keep-logins to fail over without them";
     throw new PluginError(`cannot record the revocations: ${error.message}: ${remedy}`, { cause: error });
+  }
+}
+
+/** Gives the standby's Secrets the passwords that their users are about to get. A refusal must not stop the failover. */
+export async function copyPasswords(site: Site, allowed: SiteAccess): Promise<void> {
+  const { session } = site;
+  for (const user of (await listUsers(site).catch(ignoreForbidden)) ?? []) {
+    const password = allowed.users.find(({ name }) => name === userName(user))?.password;
+    if (password === undefined) continue;
+    await setPassword(session, user, Buffer.from(password).toString("base64")).catch((error: unknown) => {
+      if (!(error instanceof KubeError)) throw error;
+      const remedy = `copy its password from the site of ${partnerName(site.cluster)}`;
+      session.printNote(`warning: the Secret ${user.metadata.name} may be outdated (${error.message}): ${remedy}`);
+    });
   }
 }
 

@@ -11,7 +11,7 @@ import { TwoSites } from "../harness/standby/two-sites.ts";
 const WAIT = { timeoutMs: 240_000, everyMs: 500 };
 const CALL = { timeoutMs: 5000 };
 const NEW_PASSWORD = "the new password";
-const LAST_PASSWORD = "the password that west never gets";
+const LAST_PASSWORD = "the password from during the cut";
 
 export const scenario: Scenario = {
   title: "a failover keeps the old primary's revocations, and leaves the former members' alarms behind",
@@ -120,10 +120,13 @@ function waitForUser(two, name, reason) {
 
 async function checkLogins(two, oldPassword) {
   const { test } = two;
-  for (const name of ["app", "gone", "cut"]) test.report((await waitForUser(two, name, "Stale")).message);
+  for (const name of ["gone", "cut"]) test.report((await waitForUser(two, name, "Stale")).message);
+  await waitForUser(two, "app", "UserReady");
+  const { password } = (await two.sites.west.objects.secret("app")).data;
+  test.check(atob(password) === LAST_PASSWORD, "west's Secret has the password that was set during the cut");
   test.check(await canLogIn(two, "west", LAST_PASSWORD), "the password that was set during the cut works");
   test.check(!(await canLogIn(two, "west", NEW_PASSWORD)), "the one before it does not");
-  test.check(!(await canLogIn(two, "west", oldPassword)), "neither does the one in west's Secret");
+  test.check(!(await canLogIn(two, "west", oldPassword)), "neither does the one that west's Secret had");
   test.check(!(await canRead(two, "cut")), "the user that was deleted during the cut cannot read");
   test.check(!(await canRead(two, "gone")), "the deleted user cannot read");
   test.check(!(await canRead(two, "west-connection")), "neither can a client without a user");

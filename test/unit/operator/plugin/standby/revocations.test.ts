@@ -46,9 +46,17 @@ test("failover names the revocations, and records them before its request", asyn
   revokeInEast();
   const { code, stderr } = await run(FAILOVER);
   expect(stderr).toContain("  deleted in east: gone\n  another password in east: app\n  authentication is on in east");
-  expect([code, west.writes.map(({ verb }) => verb)]).toEqual([0, ["create", "patch"]]);
+  expect([code, west.writes.map(({ verb }) => verb)]).toEqual([0, ["create", "patch", "patch"]]);
+  expect(atob(west.objects.get("secrets", "app").data.password)).toBe("new");
   const app = { name: "app", password: "new", access: { etcdUser: "app", permissions, roles: [] } };
   expect(recorded()).toEqual({ quorumLostAt, isAuthEnabled: true, users: [app], deleted: ["gone"] });
+});
+
+test("failover continues if it may not change a Secret, and names that", async () => {
+  revokeInEast();
+  forbid(west, "secrets", "patch");
+  const { code, stderr } = await run(FAILOVER);
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/the Secret app may be outdated.*copy its password/)]);
 });
 
 test("a deletion that waits for a quorum counts, and so does one just before the fence", async () => {
