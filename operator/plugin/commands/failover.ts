@@ -59,7 +59,7 @@ export function addFailover(program: Command, open: OpenSession): void {
     .option(
       "--revoke <user>",
       "delete this user, although the old primary has no record of its deletion; may be repeated",
-      (user: string, users: readonly string[] = []) => [...users, user],
+      (user: string, users: readonly string[] | undefined) => [...(users ?? []), user],
     )
     .option("--member <pod>", "the member to promote (default: the most recent intact one)")
     .option("--instead-of <pods>", INSTEAD_OF_HELP)

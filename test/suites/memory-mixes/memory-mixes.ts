@@ -119,7 +119,7 @@ async function runMix(mix) {
   const after = await leader.client.status();
   if (after.raftTerm !== raftTerm) onFault("the leader")(new Error("there was an election"));
   const texts = [...faults].map(([text, count]) => `${count} × ${text}`);
-  const storedPerSecond = Number(after.dbSize - dbSize) / (values.seconds + WRITE_TIMEOUT_SECONDS);
+  const storedPerSecond = (Number(after.dbSize) - Number(dbSize)) / (values.seconds + WRITE_TIMEOUT_SECONDS);
   const { cause, explains } = overload(cluster, storedPerSecond / (Number(dbSize) / fillSeconds)) ?? {};
   const explained = texts.filter((text) => explains?.test(text));
   return {

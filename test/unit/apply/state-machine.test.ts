@@ -562,13 +562,15 @@ describe("a large entry", () => {
   });
 });
 
+const leasesOf = ({ responses }) =>
+  responses
+    .filter(({ response }) => response.case === "responseRange")
+    .map(({ response }) => response.value.kvs.map(({ key, lease }) => `${text(key)}${lease}`).join(" "));
+
+const move = (key) => putOp(key, "2", { lease: 2n });
+
 describe("a range without values in a transaction", () => {
   const listKeys = rangeOp("a", { rangeEnd: bytes("z"), keysOnly: true });
-  const leasesOf = ({ responses }) =>
-    responses
-      .filter(({ response }) => response.case === "responseRange")
-      .map(({ response }) => response.value.kvs.map(({ key, lease }) => `${text(key)}${lease}`).join(" "));
-
   test("reads no record, in a write and in a read-only transaction", () => {
     for (const key of ["a", "b"]) member.put(key, "x".repeat(10_000));
     member.flush();
@@ -580,7 +582,6 @@ describe("a range without values in a transaction", () => {
   test("has the leases of its place in the transaction, whatever is written before the response is built", () => {
     for (const ID of [1n, 2n, 3n]) member.apply({ leaseGrant: { ID, TTL: 60n } });
     for (const key of ["a", "b", "c", "d"]) member.put(key, "1", 1n);
-    const move = (key) => putOp(key, "2", { lease: 2n });
     const success = [listKeys, move("a"), listKeys, move("b"), deleteOp("c"), listKeys];
     const { response } = member.apply({ txn: { success } });
     for (const key of ["a", "d"]) member.put(key, "3", 3n);

@@ -42,8 +42,8 @@ function expectAccepted(observation, request) {
   expect(plan({ ...observation, recovery })).toMatchObject({ reason: "Recovering" });
 }
 
-test("the operator accepts the request that its status advises, and that of each survivor's row", () => {
-  fc.assert(
+test("the operator accepts the request that its status advises, and that of each survivor's row", async () => {
+  await fc.assert(
     fc.property(fc.array(member, { minLength: 1, maxLength: 3 }), fc.boolean(), (members, isStandby) => {
       fc.pre(members.some(({ fault }) => fault !== "Learner"));
       const observation = site(members, isStandby);
