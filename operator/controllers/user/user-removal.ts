@@ -6,7 +6,6 @@ import { setFinalizer } from "../../kube/set-finalizer.ts";
 import type { WorkResult } from "../../kube/work-queue.ts";
 import { ownsAccount, userDeletionStep, type UserDeletionStep } from "../../plan/user/user-deletion.ts";
 import { userStatus } from "../../plan/user/user-status.ts";
-import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { MAX_DELETED_USERS } from "../../types/cluster/etcd-cluster-status.ts";
 import { userName } from "../../types/user/user-names.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
@@ -32,13 +31,12 @@ export async function removeUser(
   if (!user.metadata.finalizers?.includes(FINALIZERS.user)) return undefined;
   const cluster = findUserCluster(dependencies, user);
   const isKept = await isOrphaning(dependencies, user);
-  if (isKept && cluster) await recordDeletion(dependencies, cluster, user, "Kept");
+  let isDeleted = false;
   let step: UserDeletionStep = isKept ? { kind: "Release" } : userDeletionStep(user, cluster);
   if (step.kind === "Observe" && cluster) {
     const account = await observeAccount(dependencies, user, cluster);
     step = userDeletionStep(user, cluster, account);
-    if (!("problem" in account) && ownsAccount(user, account))
-      await recordDeletion(dependencies, cluster, user, "Deleted");
+    isDeleted = !("problem" in account) && ownsAccount(user, account);
   }
   if (step.kind === "Change" && cluster) {
     const changed = await changeUser(dependencies, user, cluster, step.changes);
@@ -50,17 +48,20 @@ export async function removeUser(
     await writeStatus(dependencies, userKind, user, status, informers.users);
     return { requeueAfterMs: RETRY_MS };
   }
+  if (isKept || isDeleted) await recordFate(dependencies, user, isKept ? "Kept" : "Deleted");
   await setFinalizer(client, userKind, user, { name: FINALIZERS.user, isDesired: false }, informers.users);
   return undefined;
 }
 
 /** Updates `status.deletedUsers` while the finalizer holds. A failover revokes no user without that record. */
-async function recordDeletion(
-  { client, informers }: ControllerDependencies,
-  cluster: EtcdCluster,
+async function recordFate(
+  dependencies: ControllerDependencies,
   user: EtcdUser,
   fate: "Deleted" | "Kept",
 ): Promise<void> {
+  const { client, informers } = dependencies;
+  const cluster = findUserCluster(dependencies, user);
+  if (!cluster) return;
   const { deletedUsers: recorded = [], ...status } = cluster.status ?? {};
   const name = userName(user);
   if (recorded.includes(name) === (fate === "Deleted")) return;

@@ -322,7 +322,8 @@ export const ETCD_CLUSTER_STATUS = {
       description:
         "The last users that were deleted with their EtcdUsers since this site became the primary. A failover deletes them in the standby too.",
       maxItems: MAX_DELETED_USERS,
-      items: { type: "string" },
+      "x-kubernetes-list-type": "atomic",
+      items: { type: "string", maxLength: 253 },
     },
     pendingAccess: PENDING_ACCESS,
     operation: OPERATION,

@@ -2914,8 +2914,10 @@ spec:
                       type: array
                       description: The first users that have a working EtcdUser in the other site, and none in this one.
                       maxItems: 20
+                      x-kubernetes-list-type: atomic
                       items:
                         type: string
+                        maxLength: 253
                     lastSyncTime:
                       type: string
                       format: date-time
@@ -3050,8 +3052,10 @@ spec:
                   type: array
                   description: The last users that were deleted with their EtcdUsers since this site became the primary. A failover deletes them in the standby too.
                   maxItems: 200
+                  x-kubernetes-list-type: atomic
                   items:
                     type: string
+                    maxLength: 253
                 pendingAccess:
                   type: object
                   description: Present from the permit for restored data until its users and its authentication have been corrected. Meanwhile, a cluster with authentication refuses its clients.
