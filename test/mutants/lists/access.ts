@@ -95,6 +95,14 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
     tests: REVOCATIONS,
   },
   {
+    name: "access-absent-users",
+    rule: "A failover deletes no user without a record of its deletion.",
+    file: "operator/plan/user/user-corrections.ts",
+    find: "users.deleted.has(user)",
+    replace: "true",
+    tests: REVOCATIONS,
+  },
+  {
     name: "access-revoked-users",
     rule: "A failover deletes a user that the old primary has deleted.",
     file: "operator/plan/user/user-corrections.ts",

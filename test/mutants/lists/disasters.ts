@@ -115,7 +115,7 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
   {
     name: "failover-behind",
     rule: "A failover in place leaves no intact member's writes behind.",
-    file: "operator/plan/cluster/seeding/begin-recovery.ts",
+    file: "operator/plan/cluster/seeding/newer-data.ts",
     find: "!isAhead(process, chosen.process)",
     replace: "true",
     tests: FAILOVER,
