@@ -20,6 +20,8 @@ export function addSwitchover(program: Command, open: OpenSession): void {
     await warnIfStale(session, cluster);
     requireActive(cluster);
     const switchover = nextSwitchover(cluster);
+    const missing = findCondition(cluster.status?.conditions, "UsersMissing");
+    if (missing) session.printNote(`warning: ${missing.message}`);
     const object = { ...cluster, spec: { ...cluster.spec, partner: { ...cluster.spec.partner, switchover } } };
     await makeChange(session, flags, {
       writes: [{ kind: clusterKind, object, patch: { spec: { partner: { switchover } } } }],

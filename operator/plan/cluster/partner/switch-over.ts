@@ -5,7 +5,6 @@ import { act, RETRY_MS, wait } from "../make-decision.ts";
 import { damagedVoters } from "../known-damage.ts";
 import { memberName } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { missingUsers } from "./missing-users.ts";
 import { isLevel, partnerRunning, fitProblem, switchoverCount } from "./site-members.ts";
 import { runningProcesses } from "../running-processes.ts";
 
@@ -80,10 +79,8 @@ function hashProblem({ pods, partner }: Observation): string | undefined {
 }
 
 /** The new primary would apply its own spec, and thereby lock clients out or let everyone in. */
-function authProblem({ cluster: { auth }, partner }: Observation): string | undefined {
+function authProblem({ cluster: { auth } }: Observation): string | undefined {
   if (auth?.desired !== undefined && auth.desired !== auth.isEnabled)
     return "spec.auth.enabled does not match the cluster: give both sites the same value";
-  const [missing] = partner ? missingUsers(partner) : [];
-  if (missing !== undefined) return `the standby has no EtcdUser for ${missing}: run "kubectl kvorum copy-users"`;
   return auth?.unreadyUser === undefined ? undefined : `EtcdUser ${auth.unreadyUser} is not ready: see its status`;
 }

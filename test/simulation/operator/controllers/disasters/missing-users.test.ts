@@ -27,10 +27,11 @@ function deleteUser() {
   return course.expireCaches();
 }
 
-test("both sites report an EtcdUser that the standby lacks, and a switchover waits for it", async () => {
+test("both sites report an EtcdUser that the standby lacks, also after a switchover", async () => {
   expect(reports()).toEqual(inBothSites("y has no EtcdUser, and so no Secret, for app"));
-  expect(await course.trySwitchover()).toBe(false);
-  expect(findCondition(status("x").conditions, "SwitchoverPossible").message).toContain("no EtcdUser for app");
+  expect(await course.trySwitchover()).toBe(true);
+  await course.expireCaches();
+  expect(reports()).toEqual(inBothSites("for app: create each one there"));
   await createUser("y");
   expect(reports()).toEqual([undefined, undefined]);
 });

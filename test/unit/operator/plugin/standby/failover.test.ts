@@ -38,6 +38,13 @@ test.each([
   expect(stderr).toContain('run "kubectl kvorum failover west -n ns --partner-context OLD_CONTEXT"');
 });
 
+test("switchover names the users that the standby has no Secret for", async () => {
+  const missing = condition("UsersMissing", "True", "UsersMissing", "west has no EtcdUser for app");
+  west.create("Standby", { conditions: [condition("SwitchoverPossible", "True", "InSync"), missing] });
+  const { code, stderr } = await run("switchover west --no-wait");
+  expect([code, stderr]).toEqual([0, expect.stringContaining("warning: west has no EtcdUser for app")]);
+});
+
 describe("the request of a failover", () => {
   test("needs no spec.partner in a site that is still a standby", async () => {
     loseQuorum("Standby", CUT_OFF, { partner: undefined });
