@@ -296,6 +296,10 @@ describe("volume renewal, which replaces members one at a time to give them new 
     ["is being deleted", () => simulation.objects.find("statefulSets", "x")?.metadata.deletionTimestamp],
     ["is gone", () => !simulation.objects.find("statefulSets", "x")],
   ])("hibernation and deletion stop the pods while the StatefulSet %s", async (_label, predicate) => {
+    // The operator would otherwise create the next StatefulSet in the round in which the last one goes.
+    simulation.kube.store.onChange(
+      ({ type }) => type === "DELETED" && queueMicrotask(() => simulation.beforeReconcile?.()),
+    );
     const waitForNoPods = () =>
       simulation.runUntil("no pod is left", () => simulation.objects.list("pods").length === 0);
     await createCluster(simulation);
