@@ -7,6 +7,7 @@ import type { EtcdClusterSpec } from "../types/cluster/etcd-cluster-spec.ts";
 import type { EtcdBackupStore } from "../types/store/etcd-backup-store.ts";
 import type { StoredPod } from "./cluster/cluster-objects.ts";
 import type { ControllerDependencies } from "./controller-dependencies.ts";
+import { replacementOf } from "../types/cluster/seeding-schema.ts";
 
 /** The format of every data directory that the operator's image writes. */
 export const WRITTEN_FORMAT = 4;
@@ -48,7 +49,7 @@ export function imageProblem(
   const neighbors = informers.clusters.list().filter(({ metadata }) => metadata.namespace === store.metadata.namespace);
   const records = [status, ...neighbors.map((cluster) => cluster.status)].map((found) => found?.pinnedImage);
   const format = records.find((record) => record?.name === name)?.dataFormat;
-  const hasData = status?.clusterID !== undefined || status?.restoring !== undefined;
+  const hasData = status?.clusterID !== undefined || replacementOf(status) !== undefined;
   if (format === undefined ? !hasData : format >= WRITTEN_FORMAT) return undefined;
   const evidence =
     format === undefined

@@ -34,7 +34,7 @@ import { beginRestore, supersedeReplacement } from "./cluster/seeding/begin-rest
 import { outrunSuccessor } from "./cluster/seeding/outrun-successor.ts";
 import { planSeeding } from "./cluster/seeding/plan-seeding.ts";
 import { regainQuorum, waitForQuorum } from "./cluster/membership/quorum-lost.ts";
-import { seedingOf } from "./cluster/seeding/seeding.ts";
+import { seedingOf } from "./cluster/seeding/phases.ts";
 import { waitForPrecedingUpgrade } from "./cluster/lifecycle/upgrade-order.ts";
 
 /**
@@ -94,7 +94,7 @@ function planActive(observation: Observation, mode: ActiveMode): Decision {
     case "Idle":
       return stayIdle(observation);
     case "Seeding":
-      return supersedeReplacement(observation) ?? planSeeding(observation, mode.seeding);
+      return supersedeReplacement(observation, mode.seeding.phase) ?? planSeeding(observation, mode.seeding);
     case "Member":
       return beginRestore(observation, planMember(observation));
   }

@@ -12,6 +12,7 @@ const SEEDING_PHASES = {
   Permit: "starting the first member",
   Serve: "starting the first member",
   Retire: "retiring the old volumes",
+  Lost: "keeping the old volumes",
   RollBack: "bringing the previous data back",
 } as const;
 

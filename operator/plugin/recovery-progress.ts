@@ -18,6 +18,7 @@ export async function recoveryProgress(session: Session, original: EtcdCluster, 
   const { metadata, status: { clusterID, conditions, seeding } = {} } = current;
   const cause = cancellation(original, current, request);
   if (cause !== undefined) return canceledProgress(current, cause);
+  if (seeding?.phase === "Lost") return { state: "Failed", message: findCondition(conditions, "Ready")?.message ?? "" };
   if (clusterID === undefined || clusterID === formerClusterId(original))
     return clusterProgress(current, FAILURE_REASONS, undefined);
   const refusal = (problem: string): Progress => ({
@@ -26,6 +27,7 @@ export async function recoveryProgress(session: Session, original: EtcdCluster, 
   });
   const available = findCondition(conditions, "Available");
   if (available?.reason === "NoSpace") return refusal(available.message);
+  if (!seeding && current.status?.quorumLostAt !== undefined) return refusal(available?.message ?? "");
   // The replaced data is recorded when the procedure ends.
   const result = seeding
     ? undefined
@@ -41,7 +43,7 @@ export async function recoveryProgress(session: Session, original: EtcdCluster, 
 
 /** Returns the ID that the cluster had before the recovery, which may already have stopped it. */
 function formerClusterId({ status }: EtcdCluster): string | undefined {
-  return status?.clusterID ?? status?.restoring?.formerClusterID;
+  return status?.clusterID ?? status?.seeding?.wayBack?.clusterID;
 }
 
 function origin({ status }: EtcdCluster): string {
@@ -52,8 +54,8 @@ function origin({ status }: EtcdCluster): string {
 
 /** Describes why the request has ended without its effect, if it has. */
 function cancellation(original: EtcdCluster, current: EtcdCluster, request: object): string | undefined {
-  const { metadata, spec, status: { clusterID, restoring, quorumLostAt, partner } = {} } = current;
-  if (restoring && restoring.recoveryID === undefined) return "an in-place restore has replaced the recovery";
+  const { metadata, spec, status: { clusterID, seeding, quorumLostAt, partner } = {} } = current;
+  if (seeding?.cause === "Restore") return "an in-place restore has replaced the recovery";
   const isUnchanged = clusterID === formerClusterId(original);
   // Once the rebuild has begun, the removal of the request may come too late to stop it.
   if (!covers(spec.recovery, request) && (isUnchanged || (spec.recovery && clusterID !== undefined)))

@@ -20,6 +20,7 @@ import { isOwnerless } from "../own-object.ts";
 import { spaceProblem, uploadSpace } from "../../plan/backup/job-space.ts";
 import type { JobSpace } from "../../types/jobs/job-space.ts";
 import { isKeptClaim } from "../../resources/storage/claim-record.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 /**
  * The start timeout of a Job that backs up a member's volume. It is short because the cluster is down in the meantime,
@@ -78,7 +79,7 @@ function memberVolume({ informers }: Caches, cluster: EtcdCluster | undefined, b
   const { metadata } = claims.find((entry) => entry.ordinal === ordinal)?.claim ?? {};
   const isOwned = metadata?.labels?.[LABELS.clusterUid] === cluster.metadata.uid;
   // A rejoin also saves the volumes of an earlier EtcdCluster. A recovery must not, because it could continue from one.
-  const mayBeRetained = hasReplacedData(backup) && !cluster.status?.restoring;
+  const mayBeRetained = hasReplacedData(backup) && !replacementOf(cluster.status);
   const claim = (isOwned || mayBeRetained) && metadata?.deletionTimestamp === undefined ? metadata?.name : undefined;
   const isKept = metadata !== undefined && isKeptClaim({ metadata });
   return { member, claim, mayBeRetained, hasPod: !isKept && pods.some((entry) => entry.ordinal === ordinal) };

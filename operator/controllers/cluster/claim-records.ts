@@ -14,6 +14,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { NO_COMPACTION } from "../../types/cluster-spec/server-schema.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import type { EffectiveSettings } from "../../types/cluster/effective-settings.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;
 type Claims = Pick<ClusterObjects, "claims">;
@@ -56,7 +57,9 @@ export function desiredClaimRecords(
 function staysStandby(cluster: EtcdCluster): boolean {
   const { role, switchovers = 0 } = cluster.status?.partner ?? {};
   const isSwitchRequested = (cluster.spec.partner?.switchover ?? 0) > switchovers;
-  return role === "Standby" && !isSwitchRequested && recoveryId(cluster) === undefined && !cluster.status?.restoring;
+  return (
+    role === "Standby" && !isSwitchRequested && recoveryId(cluster) === undefined && !replacementOf(cluster.status)
+  );
 }
 
 /** Reads the record on the claims that `spec.bootstrap.adopt` names, including those that are already adopted. */
@@ -102,7 +105,7 @@ function finishedRestores({ informers }: Caches, cluster: EtcdCluster): readonly
   const { uid } = cluster.metadata;
   return informers.restores.byIndex(BY_CLUSTER_REF, keyOf(cluster)).flatMap(({ metadata, spec, status }) => {
     const isServing =
-      incarnationOf(cluster) === incarnationAfterRestore(uid, metadata.uid) && cluster.status?.restoring === undefined;
+      incarnationOf(cluster) === incarnationAfterRestore(uid, metadata.uid) && !replacementOf(cluster.status);
     const isCompleted = status?.phase === "Completed" && status.clusterUID === uid;
     return spec.inPlace && (isServing || isCompleted) ? [metadata.name] : [];
   });

@@ -43,7 +43,9 @@ export class EtcdRestoreController {
   async reconcile(key: string): Promise<WorkResult | undefined> {
     const restore = this.#dependencies.informers.restores.get(key);
     if (!restore || restore.metadata.deletionTimestamp !== undefined) return undefined;
-    return this.#execute(restore, restoreStep(await observeRestore(this.#dependencies, restore)));
+    const observation = await observeRestore(this.#dependencies, restore);
+    // The cluster's controller converts that status first.
+    return observation.cluster?.status?.restoring ? undefined : this.#execute(restore, restoreStep(observation));
   }
 
   async #execute(restore: EtcdRestore, step: RestoreStep): Promise<WorkResult | undefined> {

@@ -11,7 +11,7 @@ import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { imageProblem } from "../image-format.ts";
 import { BY_CLUSTER } from "../informers.ts";
 import { restoreJobOutcome } from "../cluster/observe/observe-seed-restore.ts";
-import { sourceJobOutcome } from "./source-job.ts";
+import { expectedSeedOrdinal, sourceJobOutcome } from "./source-job.ts";
 import { observeSnapshots, restoreSnapshotRequest } from "../cluster/observe/observe-snapshots.ts";
 
 /** Collects the state from which `restoreStep` chooses the next step, mostly from the informer caches. */
@@ -48,6 +48,7 @@ export async function observeRestore(
       .map(({ metadata }) => metadata.name)
       .toSorted(),
     completedRestores: readRecord(informers.claims.byIndex(BY_CLUSTER, toKey(clusterName))).restores,
+    seedOrdinal: cluster ? expectedSeedOrdinal(dependencies, cluster) : 0,
     verifyJob: await sourceJobOutcome(dependencies, restore, "check"),
     fetch: cluster
       ? fetchOutcome(await restoreJobOutcome(dependencies, cluster), restoredVolume(dependencies, cluster))

@@ -6,6 +6,9 @@ import type { RestoreSnapshot } from "../../plan/restore/restore-source.ts";
 import { sourceJob, type SourceTask } from "../../resources/restore/source-job.ts";
 import { isTrue } from "../../types/condition.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
+import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { firstOrdinalWithout } from "../../types/cluster/ordinal-limit.ts";
+import { clusterObjects, copyOrdinals } from "../cluster/cluster-objects.ts";
 import { claimName, sourceJobName, type SourceJobPurpose } from "../../types/names.ts";
 import type { StoredJob } from "../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
@@ -45,15 +48,20 @@ export async function createCheckJob(
  * may be the one that is lost.
  */
 function targetClaim(
-  { informers }: ControllerDependencies,
+  dependencies: ControllerDependencies,
   { metadata, spec }: EtcdRestore,
 ): { readonly claimName?: string } {
-  const { namespace } = metadata;
-  const name = claimName(spec.clusterName, 0);
+  const [{ informers }, { namespace }] = [dependencies, metadata];
   const cluster = informers.clusters.get(keyText({ namespace, name: spec.clusterName }));
+  if (!cluster || !isTrue(cluster.status?.conditions, "Available")) return {};
+  const name = claimName(spec.clusterName, expectedSeedOrdinal(dependencies, cluster));
   const claim = informers.claims.get(keyText({ namespace, name }));
-  const isUsable = claim !== undefined && claim.metadata.deletionTimestamp === undefined;
-  return isUsable && isTrue(cluster?.status?.conditions, "Available") ? { claimName: name } : {};
+  return claim && claim.metadata.deletionTimestamp === undefined ? { claimName: name } : {};
+}
+
+/** Returns the first ordinal without a kept copy, whose volume a restore in place writes to if it can be backed up. */
+export function expectedSeedOrdinal({ informers }: ControllerDependencies, cluster: EtcdCluster): number {
+  return firstOrdinalWithout(copyOrdinals(cluster, clusterObjects(informers, cluster)).kept);
 }
 
 /**

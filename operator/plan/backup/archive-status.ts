@@ -40,7 +40,7 @@ export function archiveObstacle(
  * members still acknowledge writes at first.
  */
 export function archivedClusterId({ status }: EtcdCluster): string | undefined {
-  return status?.clusterID ?? status?.restoring?.formerClusterID;
+  return status?.clusterID ?? status?.seeding?.wayBack?.clusterID;
 }
 
 /**

@@ -1,5 +1,6 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { BackupSource } from "./backup-source.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 /** The member's volume from which a backup reads. */
 export interface MemberVolume {
@@ -24,8 +25,9 @@ export function volumeSource(
   cluster: EtcdCluster | undefined,
   { member, claim, hasPod, mayBeRetained }: MemberVolume,
 ): BackupSource {
-  const { clusterID, restoring } = cluster?.status ?? {};
-  const clusterId = clusterID ?? restoring?.formerClusterID ?? (mayBeRetained || restoring ? "" : undefined);
+  const replacement = replacementOf(cluster?.status);
+  const clusterId =
+    cluster?.status?.clusterID ?? replacement?.wayBack?.clusterID ?? (mayBeRetained || replacement ? "" : undefined);
   if (!cluster || clusterId === undefined || claim === undefined)
     return {
       kind: "Unavailable",

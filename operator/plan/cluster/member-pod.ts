@@ -14,11 +14,6 @@ export function podAt({ pods }: Observation, ordinal: number | undefined): Pod |
   return pods.find((pod) => pod.ordinal === ordinal);
 }
 
-/** Returns the ordinal of the member that bootstraps the cluster. Only a replacement may choose another than 0. */
-export function seedOrdinal({ replacement }: Observation): number {
-  return replacement?.ordinal ?? 0;
-}
-
 /** Returns the ordinals for which the StatefulSet should have a pod but has none. */
 export function ordinalsWithoutPod(cluster: {
   readonly statefulSet?: { readonly replicas?: number } | undefined;
@@ -77,10 +72,11 @@ export function isOutOfReach(pod: Pod | undefined): boolean {
 
 /**
  * Checks whether the pod is waiting on a volume without member data. Only this state proves that a disk is lost. A pod
- * that does not respond may still have its data.
+ * that does not respond may still have its data. So may the seed of a replacement that has rolled back, because a
+ * volume with new data beside the old is reported as empty too.
  */
-export function hasFreshVolume({ process }: Pick<Pod, "process">): boolean {
-  return process.kind === "Waiting" && ["Empty", "Granted", "Lost"].includes(process.volume);
+export function hasFreshVolume({ process, isForFormerData }: Pick<Pod, "process" | "isForFormerData">): boolean {
+  return !isForFormerData && process.kind === "Waiting" && ["Empty", "Granted", "Lost"].includes(process.volume);
 }
 
 /** Returns the ID of the member whose data is on the pod's volume, as reported by the pod's process. */

@@ -1,6 +1,7 @@
 import type { Observation } from "./observation.ts";
 import type { Partner } from "./partner/observed-partner.ts";
-import { type Seeding, seedingOf } from "./seeding/seeding.ts";
+import { seedingOf } from "./seeding/phases.ts";
+import type { Seeding } from "../../types/cluster/seeding-schema.ts";
 import type { TakeOver } from "./takeover/observed-takeover.ts";
 import { clusterIdOf } from "./member-pod.ts";
 import { isDeleting } from "./partner/leave-partner.ts";
@@ -12,7 +13,7 @@ export type Mode = { readonly kind: "Deleting" | "Paused" } | ActiveMode;
 export type ActiveMode =
   | { readonly kind: "TakingOver"; readonly request: TakeOver }
   | { readonly kind: "JoiningPartner"; readonly partner: Partner }
-  | { readonly kind: "Seeding"; readonly seeding: Seeding }
+  | { readonly kind: "Seeding"; readonly seeding: Pick<Seeding, "cause" | "source" | "phase"> }
   | { readonly kind: "Member" | "Adopting" | "Idle" };
 
 /** Derives the cluster's mode. docs/internals/operator.md describes each. */
@@ -23,17 +24,17 @@ export function modeOf(observation: Observation): Mode {
 
 /** Derives the mode that a deletion or a pause interrupts. */
 export function activeMode(observation: Observation): ActiveMode {
-  const { cluster, recorded, replacement, takeOver, partner, pods } = observation;
+  const { cluster, recorded, seeding, replacement, takeOver, partner, pods } = observation;
   if (takeOver && (takeOver.hasBegun || cluster.desired > 0)) return { kind: "TakingOver", request: takeOver };
   if (replacement) return { kind: "Seeding", seeding: seedingOf(observation) };
   if (recorded.clusterId !== undefined) return { kind: "Member" };
   const needsMembers = cluster.desired > 0 || pods.some((pod) => clusterIdOf(pod) !== undefined);
   if (cluster.adopt === undefined ? hasRetainedClaims(observation) : needsMembers) return { kind: "Adopting" };
   if (partner?.isAwaited && cluster.desired > 0) return { kind: "JoiningPartner", partner };
-  return needsMembers || recorded.seed ? { kind: "Seeding", seeding: seedingOf(observation) } : { kind: "Idle" };
+  return needsMembers || seeding?.permit ? { kind: "Seeding", seeding: seedingOf(observation) } : { kind: "Idle" };
 }
 
 /** Checks whether an earlier EtcdCluster has left volumes, and this one has not begun to get other data. */
-function hasRetainedClaims({ claims, recorded, seedRestore }: Observation): boolean {
-  return !recorded.seed && !seedRestore && claims.some(({ formerUid, terminating }) => formerUid && !terminating);
+function hasRetainedClaims({ claims, seeding, seedRestore }: Observation): boolean {
+  return !seeding?.permit && !seedRestore && claims.some(({ formerUid, terminating }) => formerUid && !terminating);
 }

@@ -2,6 +2,7 @@ import type { SnapshotVerdict } from "../../types/backup/snapshot-verdict.ts";
 import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import type { FaultReport } from "../../types/cluster/fault-report.ts";
 import type { ProgressReport } from "../../types/cluster/member-progress.ts";
+import type { Seeding } from "../../types/cluster/seeding-schema.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { DefragmentMode } from "../../types/cluster-spec/maintenance-schema.ts";
 import type { PeerCheck, PromotionReport, RunningMember } from "../../types/cluster/running-member.ts";
@@ -47,6 +48,9 @@ export interface Observation {
   /** Set while a cluster that bootstraps from a backup has no cluster ID. */
   readonly seedRestore?: SeedRestore;
   readonly restoreRequest?: RestoreRequest;
+  /** `status.seeding`. */
+  readonly seeding?: Seeding;
+  /** Set if that seeding replaces the cluster's data. */
   readonly replacement?: Replacement;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
@@ -195,8 +199,6 @@ export interface ClusterObject {
 export interface RecordedState {
   /** `status.clusterID`. Once it is set, only an in-place restore changes it. */
   readonly clusterId?: HexId;
-  /** `status.seed`. */
-  readonly seed?: Seed;
   /** `status.operation`. */
   readonly operation?: Operation;
   /** `status.quorumLostAt`. */
@@ -215,16 +217,6 @@ export interface RecordedState {
   readonly autoGrowSize?: string;
   /** `status.members`, the only source of information about members that have stopped responding. */
   readonly members?: readonly MemberStatus[];
-}
-
-/**
- * The pod that was given the permit to bootstrap the cluster. A permit is the operator's signed, single-use permission
- * to start a member on a volume.
- */
-export interface Seed {
-  readonly podUid: string;
-  /** Whether the seed was ever seen to start with its permit. From then on, its volume holds the cluster. */
-  readonly started: boolean;
 }
 
 /** The cluster's StatefulSet, with the limits in its pod template. */

@@ -1,7 +1,7 @@
 import type { TakeOverTls } from "../../types/cluster-spec/takeover-schema.ts";
 import type { HexId } from "../../types/hex-id.ts";
 import type { ObjectKind } from "./object-kind.ts";
-import type { Promotion } from "./seeding/replacement.ts";
+import type { VolumeRow } from "../../types/cluster/seeding-schema.ts";
 
 /**
  * One action of the EtcdCluster controller. `plan` chooses it, and `executeStep` performs it. Its `kind` is public: it
@@ -114,10 +114,9 @@ export interface BeginReplacement {
   readonly kind: "BeginReplacement";
   /** In a recovery: the ordinal whose backup is restored. */
   readonly survivor?: number;
-  /** The ordinals whose volumes need a snapshot before their data is replaced. */
-  readonly volumes: readonly number[];
-  /** In a failover in place: what becomes of each volume. */
-  readonly promotion?: Promotion;
+  readonly volumes: readonly VolumeRow[];
+  /** Set if the seed starts on its own data. */
+  readonly promotion?: { readonly ordinal: number; readonly oldCopyUID?: string };
   /** Whether `spec.ignoreSuccessor` requests the promotion, and not `spec.recovery`. */
   readonly isOverride?: true;
 }
@@ -209,7 +208,7 @@ export interface MarkClaim {
 }
 
 /**
- * Write `status.seed` = {podUid, now, started: false} with the observed resourceVersion as a precondition. Then send
+ * Write `status.seeding.permit` with the observed resourceVersion as a precondition. Then send
  * the permit that bootstraps the cluster, but only if the write succeeded.
  */
 export interface GrantSeed {
@@ -223,17 +222,17 @@ export interface GrantSeed {
   readonly formerRevision?: number;
 }
 
-/** Remove `status.seed`, whose pod is gone and has left no cluster on its volume. */
+/** Remove the recorded permit, whose pod is gone and has left no cluster on its volume. */
 export interface ForgetSeed {
   readonly kind: "ForgetSeed";
 }
 
-/** Write `status.seed.started` = true. */
+/** Write `status.seeding.permit.started`. */
 export interface RecordSeedStarted {
   readonly kind: "LatchSeedStarted";
 }
 
-/** Write `status.clusterID` together with the cluster's descent, and `status.seed.started` if there is a seed. */
+/** Write `status.clusterID` together with the cluster's descent. */
 export interface RecordClusterId {
   readonly kind: "LatchCluster";
   readonly clusterId: HexId;

@@ -3,10 +3,9 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { podName, restoreJobName } from "../../types/names.ts";
 import { truncateMessage } from "../backup/status-message.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";
-import { nodeWaitFailure } from "./blocked-restore.ts";
 import type { RestoreObservation, RestoreProgress, RestoreStep } from "./restore-progress.ts";
 import { restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
-import { snapshotFailure } from "./replaced-data.ts";
+import { canRollBack, replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 /**
  * How long to wait while the restore Job has a problem, such as a missing store, node or image. A running attempt is
@@ -24,10 +23,8 @@ export function followRestore(observation: RestoreObservation, cluster: EtcdClus
     clusterUid: metadata.uid,
     ...(revision !== undefined && { restoredRevision: revision }),
   };
-  if (status?.clusterID === undefined) {
-    const failure = snapshotFailure(observation, cluster) ?? nodeWaitFailure(observation, cluster);
-    return failure ? fail(cluster, failure) : followBootstrap(observation, cluster, progress);
-  }
+  if (status?.seeding?.failure) return fail(cluster, status.seeding.failure);
+  if (status?.clusterID === undefined) return followSeed(observation, cluster, progress);
   if (isComplete(cluster)) return { kind: "Complete", ...progress };
   const readyMessage = `${String(status.readyReplicas ?? 0)} of ${String(cluster.spec.replicas)} members are ready`;
   const waiting = { kind: "Wait", phase: "Joining", ...progress } as const;
@@ -57,7 +54,7 @@ function knownRevision({ restore, cluster, fetch }: RestoreObservation): number 
 }
 
 /** Tracks the restore until the seed, which is the cluster's first member, has bootstrapped the cluster. */
-function followBootstrap(
+function followSeed(
   { nowMs, fetch, restore }: RestoreObservation,
   cluster: EtcdCluster,
   progress: Pick<RestoreProgress, "clusterUid" | "restoredRevision">,
@@ -71,7 +68,7 @@ function followBootstrap(
     case "Failed":
       return fail(cluster, fetch);
     case "NotBegun": {
-      const state = cluster.status?.restoring ? "is stopping" : "is being created";
+      const state = restore.spec.inPlace ? "is stopping" : "is being created";
       return fetching(
         `EtcdCluster ${name} ${state}; a Job will fetch the snapshot${progressSuffix(cluster)}`,
         progress,
@@ -116,17 +113,16 @@ function fetching(
  * has its previous data resumes with it.
  */
 function fail({ metadata: { name }, status }: EtcdCluster, { reason, message }: JobProblem): RestoreStep {
-  const canRollBack = status?.restoring?.formerClusterID !== undefined && !status.seed;
-  const advice = canRollBack
+  const advice = canRollBack(status?.seeding)
     ? `EtcdCluster ${name} resumes with its previous data`
-    : status?.restoring
+    : replacementOf(status)
       ? `EtcdCluster ${name} has no previous data to roll back to: create another EtcdRestore with inPlace: true`
       : `EtcdCluster ${name} was created for this restore and has no data: delete it and its PVCs, then create another EtcdRestore`;
   return { kind: "Fail", reason, message: `${truncateMessage(message)}. ${advice}` };
 }
 
 function isComplete({ metadata, spec, status }: EtcdCluster): boolean {
-  const isObserved = status?.observedGeneration === metadata.generation && status?.restoring === undefined;
+  const isObserved = status?.observedGeneration === metadata.generation && !status?.seeding;
   const hasAllMembers = status?.voters === spec.replicas && status.readyReplicas === spec.replicas;
   return isObserved && hasAllMembers && !status.pendingAccess && isTrue(status.conditions, "Available");
 }

@@ -3,33 +3,29 @@ import { podName } from "../../types/names.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { EtcdRestoreStatus } from "../../types/restore/etcd-restore.ts";
 import type { JobProblem } from "../backup/job-outcome.ts";
+import type { MemberSnapshot } from "../cluster/seeding/replacement.ts";
 import type { RestoreObservation } from "./restore-progress.ts";
 import { isTrue } from "../../types/condition.ts";
 
-/** Returns the failure of a restore in place that cannot save the current data, and has not changed it yet. */
+/** Returns the failure of a restore in place that has not begun, because it cannot back up a running member. */
 export function snapshotFailure(
-  { restore, snapshots }: RestoreObservation,
+  { snapshots }: RestoreObservation,
   { metadata, status }: EtcdCluster,
 ): JobProblem | undefined {
-  if (!restore.spec.inPlace) return undefined;
-  const { restoring, seed, clusterID } = status ?? {};
-  const hasBegun = restoring?.restoreUID === restore.metadata.uid;
-  // Once the seed's volume is chosen, the cluster keeps each other volume that gets no snapshot.
-  const isOpen = hasBegun
-    ? restoring.formerClusterID !== undefined && restoring.ordinal === undefined && !seed
-    : clusterID !== undefined;
   const isDamaged = (ordinal: number): boolean =>
     status?.members?.some(({ name, damage }) => name === podName(metadata.name, ordinal) && damage) === true;
-  const failed = snapshots.find(({ state, fromVolume, ordinal }) =>
-    hasBegun
-      ? fromVolume && state === "Failed"
-      : !fromVolume && state !== "Pending" && !isStored(state) && !isDamaged(ordinal),
+  const failed = snapshots.find(
+    ({ state, fromVolume, ordinal }) => !fromVolume && state !== "Pending" && !isStored(state) && !isDamaged(ordinal),
   );
-  if (!failed || !isOpen) return undefined;
+  return failed && status?.clusterID !== undefined ? notSavedProblem(failed) : undefined;
+}
+
+/** Describes the failed backup of data that a restore in place would replace. */
+export function notSavedProblem({ name, message }: MemberSnapshot): JobProblem {
   const ways =
     "name another store in spec.replacedData.storeRef, or give that data up with spec.replacedData.discard: true";
-  const message = `the current data cannot be saved: create another EtcdRestore, and ${ways}. EtcdBackup ${failed.name} failed: ${failed.message}`;
-  return { reason: "ReplacedDataNotSaved", message };
+  const advice = `the current data cannot be saved: create another EtcdRestore, and ${ways}`;
+  return { reason: "ReplacedDataNotSaved", message: `${advice}. EtcdBackup ${name} failed: ${message}` };
 }
 
 /** Describes the backup that a restore in place waits for before it stops the cluster, if there is one. */

@@ -1,11 +1,11 @@
 import { incarnationAfterRestore, incarnationOf } from "../../types/cluster/incarnation.ts";
 import { findCondition, isTrue } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
 import { claimName, podName } from "../../types/names.ts";
 import { restoreSpaceBytes } from "../../types/restore/restore-space.ts";
-import { strandedOn } from "../backup/job-outcome.ts";
+import { type JobProblem, strandedOn } from "../backup/job-outcome.ts";
 import { sizeText } from "../cluster/space/member-space.ts";
-import { nodeWaitFailure } from "./blocked-restore.ts";
 import { followRestore } from "./follow-restore.ts";
 import { type RestoreObservation, type RestoreStep, sourceStep } from "./restore-progress.ts";
 import type { RestoreSnapshot } from "./restore-source.ts";
@@ -13,6 +13,12 @@ import { databaseBytes, type SnapshotSizes } from "../../types/backup/snapshot-s
 import { checkImage, checkJobFits } from "./restore-fit.ts";
 import type { EtcdRestore } from "../../types/restore/etcd-restore.ts";
 import { pendingSnapshotText, replacedDataResult, snapshotFailure } from "./replaced-data.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
+
+/** How long the cluster may keep a restore from beginning. The restore must not replace data long after its request. */
+const OBSTACLE_LIMIT_MS = 3_600_000;
+/** The same limit for every other delay, such as a slow Job or an operator that is down. */
+const BEGIN_LIMIT_MS = 24 * OBSTACLE_LIMIT_MS;
 
 /**
  * Chooses the next step for an EtcdRestore into an existing EtcdCluster. A Job first reads the whole snapshot, so that
@@ -20,7 +26,7 @@ import { pendingSnapshotText, replacedDataResult, snapshotFailure } from "./repl
  * the cluster's controller does the rest.
  */
 export function restoreInPlace(observation: RestoreObservation): RestoreStep {
-  const { restore, cluster } = observation;
+  const { restore, cluster, nowMs } = observation;
   const { spec, status, metadata } = restore;
   const name = spec.clusterName;
   const recordedUid = status?.clusterUID;
@@ -32,6 +38,12 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
   if (!cluster || isTerminating || (recordedUid ?? cluster.metadata.uid) !== cluster.metadata.uid)
     return failForMissingCluster(name, recordedUid);
   if (hasBegun) return completeOnceRecorded(observation, followRestore(observation, cluster));
+  if (isExpired(restore, nowMs))
+    return {
+      kind: "Fail",
+      reason: "RequestExpired",
+      message: "the restore has not begun within a day: create another EtcdRestore. Nothing was changed",
+    };
   if (!status?.snapshot) return sourceStep(observation);
   const { snapshot } = status;
   if (isFromSurvivor(restore, cluster) && isTrue(cluster.status?.conditions, "QuorumHealthy")) {
@@ -44,9 +56,9 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
     const verificationStep = verifySnapshot(observation, snapshot);
     if (verificationStep) return verificationStep;
   }
-  const failure = snapshotFailure(observation, cluster) ?? nodeWaitFailure(observation, cluster);
-  if (failure) return { kind: "Fail", reason: failure.reason, message: `${failure.message}. Nothing was changed` };
   const obstacle = restoreObstacle(cluster);
+  const failure = snapshotFailure(observation, cluster) ?? overdueFailure(observation, cluster, obstacle);
+  if (failure) return { kind: "Fail", reason: failure.reason, message: `${failure.message}. Nothing was changed` };
   const saving = obstacle === undefined ? pendingSnapshotText(observation, cluster) : undefined;
   if (saving !== undefined)
     return {
@@ -64,6 +76,26 @@ export function restoreInPlace(observation: RestoreObservation): RestoreStep {
     message: obstacle === undefined ? message : `${message}: ${obstacle}`,
     clusterUid: cluster.metadata.uid,
   };
+}
+
+/** Checks whether a restore in place is too old to begin. The cluster checks that too, because it may act first. */
+export function isExpired({ metadata }: EtcdRestore, nowMs: number): boolean {
+  return nowMs - Date.parse(metadata.creationTimestamp ?? "") >= BEGIN_LIMIT_MS;
+}
+
+function overdueFailure(
+  { restore, nowMs }: RestoreObservation,
+  { status }: EtcdCluster,
+  obstacle: string | undefined,
+): JobProblem | undefined {
+  if (obstacle === undefined || !(nowMs - Date.parse(restore.status?.startedAt ?? "") >= OBSTACLE_LIMIT_MS))
+    return undefined;
+  return findCondition(status?.conditions, "Ready")?.reason === "RestoreBlocked"
+    ? { reason: "NodeUnavailable", message: obstacle }
+    : {
+        reason: "RequestExpired",
+        message: `the restore has waited for an hour: ${obstacle}, and create another EtcdRestore`,
+      };
 }
 
 /**
@@ -88,7 +120,7 @@ function completeOnceRecorded(observation: RestoreObservation, step: RestoreStep
 }
 
 function verifySnapshot(observation: RestoreObservation, snapshot: RestoreSnapshot): RestoreStep | undefined {
-  const { verifyJob, restore, cluster } = observation;
+  const { verifyJob } = observation;
   const checking = `a Job is verifying ${snapshot.key} before the cluster stops`;
   if (strandedOn(verifyJob) !== undefined) return { kind: "CheckAgain" };
   switch (verifyJob.kind) {
@@ -101,9 +133,7 @@ function verifySnapshot(observation: RestoreObservation, snapshot: RestoreSnapsh
     case "Running": {
       const { reason = "CheckingBackup", message = "" } = verifyJob.problem ?? {};
       const detail =
-        reason === "Unschedulable"
-          ? `but ${message}. ${placementAdvice(restore)}${seedProblem(cluster)}`
-          : `and is retrying: ${message}`;
+        reason === "Unschedulable" ? `but ${message}. ${placementAdvice(observation)}` : `and is retrying: ${message}`;
       const fullMessage = verifyJob.problem ? `${checking}, ${detail}` : checking;
       return { kind: "Wait", phase: "Validating", reason, message: fullMessage, progress: verifyJob.progress };
     }
@@ -118,34 +148,34 @@ function verifySnapshot(observation: RestoreObservation, snapshot: RestoreSnapsh
 
 function checkFits(observation: RestoreObservation, sizes: SnapshotSizes): RestoreStep | undefined {
   if (sizes.sizeBytes === undefined) return undefined;
-  return checkFreeSpace(observation.cluster, databaseBytes(sizes)) ?? checkJobFits(observation, "restore", sizes);
+  return checkFreeSpace(observation, databaseBytes(sizes)) ?? checkJobFits(observation, "restore", sizes);
 }
 
 /**
  * Fails the restore if the first member's volume has too little free space. The restore Job would detect this too, but
  * only after every member has stopped.
  */
-function checkFreeSpace(cluster: EtcdCluster | undefined, snapshotBytes: number): RestoreStep | undefined {
-  const name = cluster?.metadata.name ?? "";
-  const { volumeFreeBytes = Infinity } =
-    cluster?.status?.members?.find((member) => member.name === podName(name, 0)) ?? {};
+function checkFreeSpace(observation: RestoreObservation, snapshotBytes: number): RestoreStep | undefined {
+  const { claim, volumeFreeBytes = Infinity } = seedOf(observation);
   const needed = restoreSpaceBytes(snapshotBytes);
   if (!(needed > volumeFreeBytes)) return undefined;
-  const sizes = `the restore needs ${sizeText(needed)} next to the current data, and ${claimName(name, 0)} has ${sizeText(volumeFreeBytes)} free`;
+  const sizes = `the restore needs ${sizeText(needed)} next to the current data, and ${claim} has ${sizeText(volumeFreeBytes)} free`;
   const advice =
     "increase spec.storage.size, wait until status.members shows the new volumeFreeBytes, and create another EtcdRestore";
   return { kind: "Fail", reason: "NoSpace", message: `${sizes}: ${advice}. Nothing was changed` };
 }
 
-function placementAdvice({ spec }: RestoreObservation["restore"]): string {
-  const volumes = `the PVC ${claimName(spec.clusterName, 0)} and the store`;
-  return `The restore needs a node with free resources that can use both ${volumes}: make one available, or use another store`;
+/** The advice quotes the problem of the first member, which names its node if that is why the Job cannot run. */
+function placementAdvice(observation: RestoreObservation): string {
+  const { claim, message } = seedOf(observation);
+  const advice = `The restore needs a node with free resources that can use both the PVC ${claim} and the store: make one available, or use another store`;
+  return message === undefined ? advice : `${advice}. ${message}`;
 }
 
-/** Quotes the problem of the first member, which names its node if that is why the Job cannot run. */
-function seedProblem(cluster: EtcdCluster | undefined): string {
-  const seed = cluster?.status?.members?.find(({ name }) => name === podName(cluster.metadata.name, 0));
-  return seed?.message === undefined ? "" : `. ${seed.message}`;
+function seedOf({ restore, cluster, seedOrdinal }: RestoreObservation): Partial<MemberStatus> & { claim: string } {
+  const { clusterName } = restore.spec;
+  const row = cluster?.status?.members?.find(({ name }) => name === podName(clusterName, seedOrdinal));
+  return { ...row, claim: claimName(clusterName, seedOrdinal) };
 }
 
 function failForMissingCluster(name: string, clusterUid: string | undefined): RestoreStep {
@@ -163,7 +193,7 @@ function failForMissingCluster(name: string, clusterUid: string | undefined): Re
 function restoreObstacle({ spec, status }: EtcdCluster): string | undefined {
   if (spec.paused) return "the cluster is paused; set spec.paused to false";
   if (spec.replicas === 0) return "the cluster is hibernated; set spec.replicas above 0";
-  if (status?.restoring) return "another restore into the cluster is in progress";
+  if (replacementOf(status)) return "another restore into the cluster is in progress";
   const ready = findCondition(status?.conditions, "Ready");
   if (ready?.reason === "RolloutBlocked" || ready?.reason === "RestoreBlocked") return ready.message;
   return status?.clusterID === undefined ? "the cluster is not bootstrapped yet" : undefined;

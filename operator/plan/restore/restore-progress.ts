@@ -22,6 +22,8 @@ export interface RestoreObservation {
   readonly retainedClaims: readonly string[];
   /** The names of the in-place restores that the cluster's claims record as completed. */
   readonly completedRestores: readonly string[];
+  /** The ordinal whose volume a restore in place would write to first. */
+  readonly seedOrdinal: number;
   /** The Job that verifies the snapshot before the cluster is stopped. */
   readonly verifyJob: JobOutcome;
   /** The progress of restoring the snapshot into the first member's volume. */

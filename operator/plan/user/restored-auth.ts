@@ -10,12 +10,12 @@ import type { Revocations } from "../../types/user/revocations.ts";
  * unless the plugin has read the old primary.
  */
 export function accessToCorrect(cluster: EtcdCluster, revocations: Revocations | undefined): PendingAccess | undefined {
-  const { restoring, auth, lastFailover } = cluster.status ?? {};
+  const { seeding, auth, lastFailover } = cluster.status ?? {};
   const life = incarnationOf(cluster);
   if (followsPartner(cluster))
     return revocations && { life, keepsAuth: revocations.isAuthEnabled, removesUsers: false };
   // The EtcdUsers of a new cluster's users are elsewhere, or come later. So may those of a standby's kept copy.
-  const removesUsers = restoring !== undefined && (restoring.promotes === undefined || !lastFailover);
+  const removesUsers = seeding?.request !== undefined && (seeding.source !== "Volume" || !lastFailover);
   return { life, keepsAuth: auth?.enabled ?? revocations?.isAuthEnabled ?? false, removesUsers };
 }
 

@@ -10,6 +10,7 @@ import { requireActive } from "../follow.ts";
 import { PluginError } from "../plugin-error.ts";
 import type { Session } from "../session.ts";
 import { requireNaming } from "../standby/partner-site.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 /** Throws unless the cluster is a primary that can take this standby without locking out its clients. */
 export function requirePrimary(primary: EtcdCluster, standby: ClusterAddress): void {
@@ -72,6 +73,6 @@ function requireSettled(cluster: EtcdCluster): void {
   const { metadata, status } = cluster;
   requireActive(cluster);
   if (metadata.deletionTimestamp !== undefined) throw new PluginError(`${metadata.name} is being deleted`);
-  if (status?.restoring || isTakingOver(status))
+  if (replacementOf(status) || isTakingOver(status))
     throw new PluginError(`${metadata.name} is in a restore, a failover or a takeover: wait until that has ended`);
 }

@@ -33,6 +33,7 @@ import {
   revocationPlan,
 } from "../standby/revocations.ts";
 import { warnIfStale } from "../status/stale-status.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 interface Flags extends RecoveryFlags {
   readonly partnerContext?: string;
@@ -179,8 +180,8 @@ async function findOldSite(open: OpenSession, cluster: EtcdCluster, { partnerCon
 
 function requireNeeded({ session, cluster }: Site, { member }: Flags): void {
   const { name } = cluster.metadata;
-  const { conditions, restoring, members = [] } = cluster.status ?? {};
-  if (restoring)
+  const { conditions, members = [] } = cluster.status ?? {};
+  if (replacementOf(cluster.status))
     throw new PluginError(`a failover is in progress: see "kubectl kvorum status ${name}${ownFlags(session)}"`);
   if (isTrue(conditions, "StandbyInSync")) {
     const possible = findCondition(conditions, "SwitchoverPossible");

@@ -9,6 +9,7 @@ import { PluginError } from "../plugin-error.ts";
 import { clusterSummary } from "../status/cluster-summary.ts";
 import { linkedPods } from "./link-service.ts";
 import type { Site } from "./partner-site.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 const PAGE = "docs/operator/failover.md";
 
@@ -19,7 +20,7 @@ export async function requireServingPrimary({ session, cluster }: Site): Promise
     throw new PluginError(`${metadata.name} is not the serving primary, because ${cause}: no volume was deleted`);
   };
   if (status?.partner?.role !== "Primary") refuse(`its role is ${status?.partner?.role ?? "unknown"}`);
-  if (metadata.deletionTimestamp !== undefined || status?.restoring) refuse("it is being deleted or rebuilt");
+  if (metadata.deletionTimestamp !== undefined || replacementOf(status)) refuse("it is being deleted or rebuilt");
   if (status?.observedGeneration !== metadata.generation) refuse("its operator has not seen its spec");
   const available = findCondition(status?.conditions, "Available");
   if (available?.status !== "True") refuse(available?.message ?? "it is not available");

@@ -3,6 +3,7 @@ import { EXACT_POLICY } from "../../types/backup/deletion-policy.ts";
 import type { EtcdBackupSchedule } from "../../types/backup/etcd-backup-schedule.ts";
 import type { EtcdBackupSpec } from "../../types/backup/etcd-backup.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import type { ReplacementRecord } from "../../types/cluster/seeding-schema.ts";
 import { API_VERSION } from "../../types/kind.ts";
 import {
   ANNOTATIONS,
@@ -89,13 +90,8 @@ export function finalBackup(
   };
 }
 
-/** The recovery or the restore in place that backups of replaced data belong to. It has the shape of `status.restoring`. */
-export interface SnapshotRequest {
-  readonly restoreUID: string;
-  readonly recoveryID?: string;
-  readonly storeRef?: EtcdBackupSpec["storeRef"];
-  readonly replacedStoreRef?: EtcdBackupSpec["storeRef"];
-}
+/** The recovery or the restore in place that backups of replaced data belong to. */
+export type SnapshotRequest = Omit<ReplacementRecord["request"], "startedAt">;
 
 /**
  * Builds the backup of one member, or of its volume, whose data a request replaces. Returns undefined if the request has
@@ -103,12 +99,12 @@ export interface SnapshotRequest {
  */
 export function survivorBackup(
   { metadata: { name, namespace, uid } }: EtcdCluster,
-  { restoreUID, recoveryID, storeRef: sourceStoreRef, replacedStoreRef: storeRef = sourceStoreRef }: SnapshotRequest,
+  { id: requestId, recoveryID, storeRef }: SnapshotRequest,
   ordinal: number,
   fromVolume: boolean,
 ): RequestedBackup | undefined {
   if (!storeRef) return undefined;
-  const id = recoveryID ?? templateHash([restoreUID]).slice(0, 8);
+  const id = recoveryID ?? templateHash([requestId]).slice(0, 8);
   const backupName = survivorBackupName(
     name,
     id,
@@ -134,7 +130,7 @@ export function failoverBackups(
   schedules: readonly EtcdBackupSchedule[],
   lastStoreRef: EtcdBackupSpec["storeRef"] | undefined,
 ): readonly RequestedBackup[] {
-  const { startedAt = "", recoveryID = "" } = status?.restoring ?? {};
+  const { startedAt = "", recoveryID = "" } = status?.seeding?.request ?? {};
   const annotations = { [ANNOTATIONS.takenFor]: "a failover has started a new cluster" };
   const running = schedules.filter((schedule) => !schedule.spec.suspend && !schedule.spec.external);
   if (running.length > 0)

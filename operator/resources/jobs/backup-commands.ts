@@ -6,6 +6,7 @@ import type { Ancestor } from "../../types/cluster/seeding-schema.ts";
 import { peerHostSuffix, podName, type BackupJobPurpose } from "../../types/names.ts";
 import type { StoreAccess } from "./store-access.ts";
 import { bumpsRevision, restoredOrdinal } from "../../types/restore/seed-snapshot.ts";
+import { replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 /** The executable in the image that runs the operator's subcommands in pods. */
 export const OPERATOR_BINARY = "/kvorum/dist/bin/kvorum-operator";
@@ -116,7 +117,7 @@ export function restoreCommand(
     `--key=${fetchedSnapshotPath(key)}`,
     `--data-dir=${DATA_FOLDER}`,
     `--cluster-uid=${incarnationOf(cluster)}`,
-    ...(status?.restoring ? ["--replace"] : bumpsRevision(cluster) ? ["--bump-revision"] : []),
+    ...(replacementOf(status) ? ["--replace"] : bumpsRevision(cluster) ? ["--bump-revision"] : []),
     `--seed-pod=${seed}`,
     `--pod=${seed}`,
     `--peer-host-suffix=${peerHostSuffix(metadata)}`,

@@ -1,7 +1,6 @@
 import { PENDING_ACCESS } from "./pending-access.ts";
 import { CONDITIONS } from "../condition.ts";
 import { MAINTENANCE_STATUS } from "../cluster-spec/maintenance-schema.ts";
-import { referenceTo } from "../schema/reference.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int32, int64, flag, text, time } from "../schema/status-fields.ts";
 import { TLS_MODE_STATUS } from "../cluster-spec/tls-schema.ts";
@@ -11,6 +10,8 @@ import { MEMBER_PROGRESS } from "./member-progress.ts";
 import { TAKE_OVER_STATUS } from "../cluster-spec/takeover-schema.ts";
 import { PARTNER_STATUS } from "../cluster-spec/partner-schema.ts";
 import { LINEAGE, REPLACED_DATA_FIELDS, SEEDING } from "./seeding-schema.ts";
+import { EARLIER_FIELDS } from "./earlier-fields.ts";
+import { VOLUME_VERDICT } from "./volume-verdict.ts";
 import { RECORDED_DEFAULTS, SETTINGS } from "./settings-schema.ts";
 import { RISKS } from "./risks-schema.ts";
 
@@ -31,46 +32,6 @@ const OPERATION = {
     podUid: text("The UID of the pod that received the permit to join as this member."),
     startedAt: time("When the operation started."),
     attempt: int32("The number of the current attempt at this step, starting at 1."),
-  },
-} as const satisfies Schema;
-
-const RESTORING = {
-  type: "object",
-  description: "The in-place restore in progress. The operator records it before it stops the pods.",
-  required: ["restoreUID", "startedAt"],
-  properties: {
-    restoreUID: text("The UID of the EtcdRestore, or a unique name for a recovery."),
-    recoveryID: text("For a recovery, the digest of the spec.recovery that requested it."),
-    volumes: {
-      type: "array",
-      description:
-        "The ordinals whose volumes may have data that no backup has. Each is backed up before its data is replaced.",
-      maxItems: 32,
-      items: int64("A pod ordinal."),
-      "x-kubernetes-list-type": "atomic",
-    },
-    replacedStoreRef: referenceTo("The EtcdBackupStore that receives those backups, if it is not the snapshot's."),
-    ordinal: int64("The ordinal of the volume that receives the snapshot, once it is chosen."),
-    promotes: text("For a failover in place, the pod whose volume becomes the new cluster. There is no snapshot then."),
-    keeps: text("For a failover in place, the pod whose old volume stays until a second member has the data."),
-    compared: {
-      type: "array",
-      description:
-        "For a failover in place, the ordinals whose volumes have no write that the promoted member lacks. All other volumes are kept.",
-      maxItems: 32,
-      items: int64("A pod ordinal."),
-      "x-kubernetes-list-type": "atomic",
-    },
-    storeRef: referenceTo("The EtcdBackupStore that holds the snapshot."),
-    key: text("The snapshot's key in the store."),
-    sha256: text("The SHA-256 checksum of the stored snapshot."),
-    startedAt: time("When the restore started."),
-    formerClusterID: text(
-      "The previous cluster ID, in hex. That cluster resumes if the restore fails. Absent if another restore has already removed its data.",
-    ),
-    formerLife: text(
-      "The incarnation that the volumes belonged to before the restore, if it was not this object's UID.",
-    ),
   },
 } as const satisfies Schema;
 
@@ -146,6 +107,12 @@ const MEMBER = {
         since: time("When the operator found the Node missing. spec.autoReplace.nodeGoneFor counts from this time."),
       },
     },
+    volume: {
+      type: "object",
+      description: "Present while the pod has no member, if its volume may be deleted.",
+      required: ["uid", "verdict"],
+      properties: { uid: text("The UID of the PVC."), verdict: VOLUME_VERDICT },
+    },
     version: text("The Kvorum version that the member runs."),
     dataFormat: int64(
       "The format of the running member's data directory: 4, or 1 to 3 with an older image. Absent if the member is not running, or if the operator cannot log in to it.",
@@ -214,8 +181,8 @@ export const ETCD_CLUSTER_STATUS = {
     life: text(
       "The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.",
     ),
-    restoring: RESTORING,
     seeding: SEEDING,
+    ...EARLIER_FIELDS,
     lineage: LINEAGE,
     replacedData: {
       type: "object",
@@ -246,17 +213,6 @@ export const ETCD_CLUSTER_STATUS = {
     quorumLostAt: time(
       "When the operator detected the loss of quorum, or a standby lost its primary. Absent while the cluster is available.",
     ),
-    seed: {
-      type: "object",
-      description:
-        "The pod that is permitted to bootstrap the cluster. The operator records it before sending the permit, so that only one pod receives it.",
-      required: ["podUid", "grantedAt", "started"],
-      properties: {
-        podUid: text("The UID of the pod."),
-        grantedAt: time("When the permit was granted."),
-        started: flag("Whether the operator has seen the member running."),
-      },
-    },
     leader: text("The pod that is the leader. Empty while the operator reaches none."),
     version: text("The Kvorum version that the members run. If the versions differ, the lowest."),
     etcdVersion: text("The etcd version that the members are compatible with. If the versions differ, the lowest."),
@@ -350,7 +306,7 @@ export const ETCD_CLUSTER_STATUS = {
   },
   "x-kubernetes-validations": [
     {
-      rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : (has(self.restoring) && (!has(oldSelf.restoring) || self.restoring.restoreUID != oldSelf.restoring.restoreUID)) || (has(self.takeOver) && self.takeOver.phase == 'GivenBack'))",
+      rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : (has(self.seeding) && has(self.seeding.request) && !has(oldSelf.seeding)) || (has(self.takeOver) && self.takeOver.phase == 'GivenBack'))",
       message:
         "clusterID can change only when an in-place restore or a recovery starts, because it identifies the cluster's data",
       fieldPath: ".clusterID",
@@ -369,6 +325,3 @@ export type MemberDamage = FromSchema<typeof DAMAGE>;
 
 /** One entry of `status.members`. */
 export type MemberStatus = FromSchema<typeof MEMBER>;
-
-/** The replacement of the data that is in progress, as recorded in `status.restoring`. */
-export type Restoring = FromSchema<typeof RESTORING>;

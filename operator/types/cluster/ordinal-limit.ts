@@ -8,6 +8,13 @@ export interface CopyOrdinals {
   readonly old: number | undefined;
 }
 
+/** Returns the first ordinal that is not among these. */
+export function firstOrdinalWithout(ordinals: readonly number[]): number {
+  let ordinal = 0;
+  while (ordinals.includes(ordinal)) ordinal++;
+  return ordinal;
+}
+
 /**
  * Returns the number of ordinals that a cluster needs for its members. A StatefulSet cannot give a pod another volume, so
  * each kept copy moves one member to a higher ordinal. The old copy does that only to make room for a second member.

@@ -5,7 +5,7 @@ import { wasBootstrapped } from "./incarnation.ts";
 /** Checks whether the cluster has no data yet, and is to get it from its partner. */
 export function isAwaitingPartner(cluster: EtcdCluster): boolean {
   const { spec, status } = cluster;
-  const hasData = wasBootstrapped(cluster) || status?.seed !== undefined;
+  const hasData = wasBootstrapped(cluster) || status?.seeding?.permit !== undefined;
   return spec.partner !== undefined && !hasData && spec.bootstrap?.adopt === undefined;
 }
 

@@ -1,12 +1,13 @@
 import { isTakingOver, type TakeOverSpec, type TakeOverTls } from "../cluster-spec/takeover-schema.ts";
 import { peerUrl } from "../names.ts";
 import type { EtcdCluster } from "./etcd-cluster.ts";
+import { replacementOf } from "./seeding-schema.ts";
 
 /** Returns the spec's takeover if it is in progress, or can still begin. A cluster that has its own data ignores it. */
 export function requestedTakeOver({ spec, status }: EtcdCluster): TakeOverSpec | undefined {
   // An in-place restore removes the cluster ID temporarily.
   const hasOwnData =
-    status?.clusterID !== undefined || status?.takeOver?.phase === "Finished" || status?.restoring !== undefined;
+    status?.clusterID !== undefined || status?.takeOver?.phase === "Finished" || replacementOf(status) !== undefined;
   const canBegin = !hasOwnData && spec.bootstrap?.adopt === undefined && spec.partner === undefined;
   return isTakingOver(status) || canBegin ? spec.bootstrap?.takeOver : undefined;
 }

@@ -1,5 +1,6 @@
 import type { EtcdCluster } from "../cluster/etcd-cluster.ts";
 import { isAwaitingPartner } from "../cluster/partner-state.ts";
+import { replacementOf } from "../cluster/seeding-schema.ts";
 
 /** A reference to a snapshot in a store, as it appears in a spec or a status. */
 export interface SeedSnapshot {
@@ -17,10 +18,7 @@ export interface SeedSnapshot {
 export function seedSnapshot(cluster: EtcdCluster): SeedSnapshot | undefined {
   const { spec, status } = cluster;
   if (status?.clusterID !== undefined || isAwaitingPartner(cluster)) return undefined;
-  if (status?.restoring) {
-    const { storeRef, key, sha256 } = status.restoring;
-    return storeRef && key !== undefined ? { storeRef, key, ...(sha256 !== undefined && { sha256 }) } : undefined;
-  }
+  if (replacementOf(status)) return status?.seeding?.snapshot;
   // A restored cluster that is re-created from its YAML still names the snapshot, but the volumes that it adopts are
   // newer.
   return spec.bootstrap?.adopt === undefined ? spec.bootstrap?.restore : undefined;
@@ -28,12 +26,12 @@ export function seedSnapshot(cluster: EtcdCluster): SeedSnapshot | undefined {
 
 /** Returns the ordinal of the volume that receives the snapshot. */
 export function restoredOrdinal({ status }: Pick<EtcdCluster, "status">): number {
-  return status?.restoring?.ordinal ?? 0;
+  return status?.seeding?.ordinal ?? 0;
 }
 
 /** Checks whether the revision jumps in a cluster's restore. Only a new cluster can decline that. */
 export function bumpsRevision({ spec, status }: Pick<EtcdCluster, "spec" | "status">): boolean {
-  return status?.restoring !== undefined || spec.bootstrap?.restore?.bumpRevision !== false;
+  return replacementOf(status) !== undefined || spec.bootstrap?.restore?.bumpRevision !== false;
 }
 
 /** The revisions that clients may have seen, above which a restored cluster starts. */

@@ -61,7 +61,7 @@ async function timeFailover(two) {
   for (const count of [2, 3]) {
     await until(
       `it has ${count} members`,
-      ({ status }) => status.voters === count && !status.restoring && status.partner.role === "Primary",
+      ({ status }) => status.voters === count && !status.seeding && status.partner.role === "Primary",
     );
     test.report(`it had ${count} members ${elapsed()}`);
   }

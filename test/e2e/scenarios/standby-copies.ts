@@ -104,8 +104,8 @@ async function startReplacedSite(two) {
   await two.follow(FENCE);
   await two.follow("two-sites.md#start-a-replaced-site", withVariables(`SUCCESSOR=${clusterID}`));
   const hasJumped = async () => {
-    const { highestRevision, restoring } = (await two.cluster("west")).status;
-    return highestRevision > 1e12 && !restoring;
+    const { highestRevision, seeding } = (await two.cluster("west")).status;
+    return highestRevision > 1e12 && !seeding;
   };
   await waitUntil("west's revision is above any of its successor", hasJumped, { ...WAIT, timeoutMs: 300_000 });
   two.test.check((await countKeys(two, "west", "/app/kept")) === WRITES, "west serves again after the override");

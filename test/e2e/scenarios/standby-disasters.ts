@@ -46,7 +46,7 @@ async function cancelFailover(two) {
   const claims = [await claimUids(two, "east"), await claimUids(two, "west")].join();
   const { command } = await withCutLink(async () => {
     const running = two.failOver("east", { isFenced: false }).then(() => "it exits with 0", String);
-    await waitUntil("the failover begins", async () => (await two.cluster("west")).status.restoring, WAIT);
+    await waitUntil("the failover begins", async () => (await two.cluster("west")).status.seeding, WAIT);
     return { command: running };
   });
   const outcome = await command;

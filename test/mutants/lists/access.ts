@@ -50,7 +50,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
     name: "access-new-cluster",
     rule: "A restore into a new cluster deletes no user.",
     file: "operator/plan/user/restored-auth.ts",
-    find: "restoring !== undefined && (restoring.promotes === undefined || !lastFailover)",
+    find: 'seeding?.request !== undefined && (seeding.source !== "Volume" || !lastFailover)',
     replace: "true",
     tests: ACCESS,
   },

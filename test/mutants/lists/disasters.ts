@@ -28,8 +28,8 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
     name: "disaster-silent-volume",
     rule: "A standby keeps the volume of a silent pod that is no member.",
     file: DELETION,
-    find: "if (dependsOnPartner(observation) && !hasMember) return judgeInStandby(observation, claim);",
-    replace: "if (dependsOnPartner(observation)) return DELETE;",
+    find: "if (verdict) return verdict;",
+    replace: 'if (verdict || dependsOnPartner(observation)) return "Removed";',
     tests: AFTERMATH,
   },
   {
@@ -131,8 +131,8 @@ export const DISASTER_MUTANTS: readonly Mutant[] = [
   {
     name: "failover-uncompared",
     rule: "A failover keeps the volumes that it could not compare.",
-    file: "operator/plan/cluster/seeding/member-snapshots.ts",
-    find: "promotion.compared.includes(ordinal)",
+    file: `${PARTNER}/promote-volume.ts`,
+    find: "compared.includes(claim.ordinal)",
     replace: "true",
     tests: EXPLORATION,
   },

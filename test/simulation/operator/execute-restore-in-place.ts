@@ -10,7 +10,10 @@ import { type OtherIncarnation, type World, slotAt } from "./world.ts";
 export function executeRestoreInPlace(world: World, step: SeedingRecord, cached: World): void {
   switch (step.kind) {
     case "BeginReplacement":
-      requestVolumeBackups(world, step.volumes);
+      requestVolumeBackups(
+        world,
+        step.volumes.filter(({ verdict }) => verdict === "Unknown").map(({ ordinal }) => ordinal),
+      );
       return beginReplacement(world, cached.restore?.incarnation ?? RECOVERED_INCARNATION);
     case "ChooseSource":
       mustHold(step.ordinal === 0, "the seed moves to another volume, although the first one has a snapshot");

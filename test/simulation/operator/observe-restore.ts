@@ -16,10 +16,12 @@ export function observedReplacement({
   recorded,
   restore,
   recovery,
+  slots,
 }: World): Pick<Observation, "replacement" | "restoreRequest"> {
   const isRequested = restore?.isAbandoned === false && restore.incarnation !== recorded.incarnation;
   const request = isRequested && { restoreRequest: { discardsData: true, snapshots: [] } };
-  if (!recorded.restoring) return { ...request };
+  const permit = recorded.seed && !recorded.hasClusterId && { permit: recorded.seed };
+  if (!recorded.restoring) return { ...request, ...(permit && { seeding: { phase: "Stop", ...permit } }) };
   const { formerIncarnation, isChosen } = recorded.restoring;
   // A later restore is requested only after this one has been abandoned.
   const isAbandoned = recovery
@@ -28,12 +30,21 @@ export function observedReplacement({
   const replacement = {
     cause: recovery ? "Recovery" : "Restore",
     isAbandoned,
-    ...(formerIncarnation !== undefined && { formerClusterId: `c${formerIncarnation}` }),
+    source: "Snapshot",
+    phase: "Stop",
+    ...permit,
+    ...(formerIncarnation !== undefined &&
+      !recorded.hasClusterId && { wayBack: { clusterID: `c${formerIncarnation}` } }),
     ...(isChosen && { ordinal: 0 }),
-    volumes: recovery?.volumes.flatMap((state, ordinal) => (state === "Unwanted" ? [] : [ordinal])) ?? [],
+    // The model does not store the rows. A volume of the new incarnation has none.
+    volumes: slots.flatMap(({ claim }, ordinal) => {
+      if (!claim || claim.disk.incarnation === recorded.incarnation) return [];
+      const isUnread = ![undefined, "Unwanted"].includes(recovery?.volumes[ordinal]);
+      return { ordinal, uid: claim.uid, verdict: isUnread ? "Unknown" : "Released" };
+    }),
     snapshots: recovery ? observedRecovery(recovery).snapshots : [],
   };
-  return { ...request, replacement };
+  return { ...request, replacement, seeding: replacement };
 }
 
 function jobOutcome(job: ModelJob | undefined, incarnation: number): SeedRestore["job"] {

@@ -17,7 +17,7 @@ export type RemovedMemberBehavior = "Tell" | "Crash";
  * state. Processes and members respond with their current state.
  */
 export function observeWorld(world: World, removedBehavior: RemovedMemberBehavior, cached: World = world): Observation {
-  const { hasClusterId, seed, operation, incarnation } = cached.recorded;
+  const { hasClusterId, operation, incarnation } = cached.recorded;
   const members = listMembers(world, cached);
   const seedRestore = observedSeedRestore(cached);
   return {
@@ -36,11 +36,9 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
     },
     recorded: {
       ...(hasClusterId && { clusterId: clusterIdOf(incarnation) }),
-      ...(seed && { seed }),
       ...((hasClusterId || cached.recovery) && { voters: recordedVoters(cached) }),
       ...(operation && { operation }),
-      ...observedGoneNodes(cached),
-      ...(cached.replacesDamaged !== undefined && { members: recordedDamage(cached) }),
+      members: recordedMembers(cached),
     },
     statefulSet:
       cached.replicas === undefined
@@ -88,6 +86,17 @@ export function observeWorld(world: World, removedBehavior: RemovedMemberBehavio
       retryAtMs: NOW_MS + 1,
     })),
   };
+}
+
+/** Returns `status.members`, as if the operator had seen each volume while its pod responded. */
+function recordedMembers(world: World) {
+  const rows = world.replacesDamaged === undefined ? (observedGoneNodes(world).members ?? []) : recordedDamage(world);
+  return world.slots.flatMap(({ claim }, ordinal) => {
+    const row = rows.find(({ name }) => name === `x-${ordinal}`);
+    if (!claim || world.members.some((member) => member.ordinal === ordinal)) return row ?? [];
+    const volume = { uid: claim.uid, verdict: claim.disk.kind === "Empty" ? "Empty" : "Removed" };
+    return { name: `x-${ordinal}`, ...row, volume };
+  });
 }
 
 /** Returns `status.voters`. It still counts a removed voter until the next reconcile that reaches a quorum. */

@@ -52,7 +52,14 @@ export const RECOVERY_BUGS: readonly PlantedBug[] = [
   },
   {
     name: "deletes the volume of a stopped member without backing it up",
-    plan: ({ replacement, ...rest }) => plan({ ...rest, replacement: replacement && { ...replacement, volumes: [] } }),
+    plan: ({ replacement, ...rest }) =>
+      plan({
+        ...rest,
+        replacement: replacement && {
+          ...replacement,
+          volumes: replacement.volumes.map((row) => ({ ...row, verdict: "Released" })),
+        },
+      }),
     violation: /the data of volume \d are to go without a backup/,
     members: 3,
     faults: 0,

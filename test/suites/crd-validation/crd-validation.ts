@@ -278,8 +278,13 @@ function checkStatus(server: BareApiServer): void {
   verdicts.check(waited.isDone, `kubectl wait --for=condition=Available: ${waited.text}`);
   checkRejection("another clusterID", "clusterID can change only when", patch({ clusterID: "1" }));
   checkRejection("removing clusterID", "clusterID can change only when", patch({ clusterID: null }));
-  const restoring = { restoreUID: "r1", storeRef: { name: "s" }, key: "k", startedAt: "2026-11-01T10:20:30Z" };
-  const begun = patch({ clusterID: null, restoring });
+  const seeding = {
+    cause: "Restore",
+    source: "Snapshot",
+    phase: "Stop",
+    request: { id: "r1", startedAt: "2026-11-01T10:20:30Z" },
+  };
+  const begun = patch({ clusterID: null, seeding });
   verdicts.check(begun.isDone, `a restore in place begins${begun.isDone ? "" : `: ${begun.text}`}`);
   const bootstrapped = patch({ clusterID: "2" });
   verdicts.check(

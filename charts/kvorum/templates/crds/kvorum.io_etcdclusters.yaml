@@ -2566,102 +2566,9 @@ spec:
                   type: string
                   maxLength: 4096
                   description: The incarnation of the cluster that the members' volumes belong to after an in-place restore. Until then, the incarnation is this object's UID.
-                restoring:
-                  type: object
-                  description: The in-place restore in progress. The operator records it before it stops the pods.
-                  required:
-                    - restoreUID
-                    - startedAt
-                  properties:
-                    restoreUID:
-                      type: string
-                      maxLength: 4096
-                      description: The UID of the EtcdRestore, or a unique name for a recovery.
-                    recoveryID:
-                      type: string
-                      maxLength: 4096
-                      description: For a recovery, the digest of the spec.recovery that requested it.
-                    volumes:
-                      type: array
-                      description: The ordinals whose volumes may have data that no backup has. Each is backed up before its data is replaced.
-                      maxItems: 32
-                      items:
-                        type: integer
-                        format: int64
-                        description: A pod ordinal.
-                      x-kubernetes-list-type: atomic
-                    replacedStoreRef:
-                      type: object
-                      required:
-                        - name
-                      x-kubernetes-map-type: atomic
-                      properties:
-                        name:
-                          type: string
-                          description: The name of the object, in the same namespace.
-                          maxLength: 253
-                          x-kubernetes-validations:
-                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                      description: The EtcdBackupStore that receives those backups, if it is not the snapshot's.
-                    ordinal:
-                      type: integer
-                      format: int64
-                      description: The ordinal of the volume that receives the snapshot, once it is chosen.
-                    promotes:
-                      type: string
-                      maxLength: 4096
-                      description: For a failover in place, the pod whose volume becomes the new cluster. There is no snapshot then.
-                    keeps:
-                      type: string
-                      maxLength: 4096
-                      description: For a failover in place, the pod whose old volume stays until a second member has the data.
-                    compared:
-                      type: array
-                      description: For a failover in place, the ordinals whose volumes have no write that the promoted member lacks. All other volumes are kept.
-                      maxItems: 32
-                      items:
-                        type: integer
-                        format: int64
-                        description: A pod ordinal.
-                      x-kubernetes-list-type: atomic
-                    storeRef:
-                      type: object
-                      required:
-                        - name
-                      x-kubernetes-map-type: atomic
-                      properties:
-                        name:
-                          type: string
-                          description: The name of the object, in the same namespace.
-                          maxLength: 253
-                          x-kubernetes-validations:
-                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
-                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
-                      description: The EtcdBackupStore that holds the snapshot.
-                    key:
-                      type: string
-                      maxLength: 4096
-                      description: The snapshot's key in the store.
-                    sha256:
-                      type: string
-                      maxLength: 4096
-                      description: The SHA-256 checksum of the stored snapshot.
-                    startedAt:
-                      type: string
-                      format: date-time
-                      description: When the restore started.
-                    formerClusterID:
-                      type: string
-                      maxLength: 4096
-                      description: The previous cluster ID, in hex. That cluster resumes if the restore fails. Absent if another restore has already removed its data.
-                    formerLife:
-                      type: string
-                      maxLength: 4096
-                      description: The incarnation that the volumes belonged to before the restore, if it was not this object's UID.
                 seeding:
                   type: object
-                  description: Present while the operator creates, restores or recovers the cluster, or fails over.
+                  description: Present while the operator creates, restores or recovers the cluster, or fails over. It starts one member, the seed, which all others then join.
                   required:
                     - cause
                     - source
@@ -2677,14 +2584,14 @@ spec:
                         - Failover
                     source:
                       type: string
-                      description: "What the first member starts with: nothing, a snapshot in a store, or the data on its own volume."
+                      description: "What the seed starts with: nothing, a snapshot in a store, or the data on its own volume."
                       enum:
                         - Empty
                         - Snapshot
                         - Volume
                     phase:
                       type: string
-                      description: "Stop: the pods stop. Preserve: Jobs back up volumes. Prepare: the new data is written. Permit: the first member starts. Serve: it has started. Retire: it serves, and the old volumes are backed up and deleted. RollBack: the previous data returns."
+                      description: "Stop: the pods stop. Preserve: Jobs back up volumes. Prepare: the new data is written. Permit: the seed starts. Serve: it has started. Retire: it serves, and the old volumes are backed up and deleted. Lost: it has stopped serving, and the old volumes are kept. RollBack: the previous data returns."
                       enum:
                         - Stop
                         - Preserve
@@ -2692,6 +2599,7 @@ spec:
                         - Permit
                         - Serve
                         - Retire
+                        - Lost
                         - RollBack
                     parent:
                       type: object
@@ -2711,6 +2619,274 @@ spec:
                           type: string
                           maxLength: 4096
                           description: For a recovery or a failover, the pod that had the data.
+                    permit:
+                      type: object
+                      description: The pod that may start the seed. The operator records it before it sends the permit, so that only one pod receives it.
+                      required:
+                        - podUid
+                        - grantedAt
+                        - started
+                      properties:
+                        podUid:
+                          type: string
+                          maxLength: 4096
+                          description: The UID of the pod.
+                        grantedAt:
+                          type: string
+                          format: date-time
+                          description: When the permit was granted.
+                        started:
+                          type: boolean
+                          description: Whether the operator has seen the seed running.
+                    request:
+                      type: object
+                      description: Present if the seeding replaces the cluster's data.
+                      required:
+                        - id
+                        - startedAt
+                      properties:
+                        id:
+                          type: string
+                          maxLength: 4096
+                          description: The UID of the EtcdRestore, or a unique name for a recovery.
+                        recoveryID:
+                          type: string
+                          maxLength: 4096
+                          description: For a recovery or a failover, the digest of the fields that requested it.
+                        storeRef:
+                          type: object
+                          required:
+                            - name
+                          x-kubernetes-map-type: atomic
+                          properties:
+                            name:
+                              type: string
+                              description: The name of the object, in the same namespace.
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                          description: The EtcdBackupStore that receives the backups of the replaced data.
+                        startedAt:
+                          type: string
+                          format: date-time
+                          description: When the replacement began.
+                    ordinal:
+                      type: integer
+                      format: int64
+                      description: In a replacement, the ordinal of the seed, once it is chosen.
+                    snapshot:
+                      type: object
+                      description: In a replacement, the snapshot that the seed starts with.
+                      required:
+                        - storeRef
+                        - key
+                      properties:
+                        storeRef:
+                          type: object
+                          required:
+                            - name
+                          x-kubernetes-map-type: atomic
+                          properties:
+                            name:
+                              type: string
+                              description: The name of the object, in the same namespace.
+                              maxLength: 253
+                              x-kubernetes-validations:
+                                - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                          description: The EtcdBackupStore that holds it.
+                        key:
+                          type: string
+                          maxLength: 4096
+                          description: Its key in the store.
+                        sha256:
+                          type: string
+                          maxLength: 4096
+                          description: The SHA-256 checksum of the stored file.
+                    wayBack:
+                      type: object
+                      description: The cluster that resumes if the request ends before the seed's permit.
+                      required:
+                        - clusterID
+                      properties:
+                        clusterID:
+                          type: string
+                          maxLength: 4096
+                          description: Its ID, in hex.
+                        life:
+                          type: string
+                          maxLength: 4096
+                          description: Its status.life.
+                    volumes:
+                      type: array
+                      description: The volumes from before the replacement. A volume without an entry stays.
+                      maxItems: 32
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: object
+                        required:
+                          - ordinal
+                          - uid
+                          - verdict
+                        properties:
+                          ordinal:
+                            type: integer
+                            format: int64
+                            description: The ordinal of its pod.
+                          uid:
+                            type: string
+                            maxLength: 4096
+                            description: The UID of its PVC.
+                          verdict:
+                            type: string
+                            description: "Empty: it holds no data. SavedWhole: a verified snapshot has all of it. Compared: the new data contains it. Removed: a healthy quorum has removed its member. Released: a person has given it up. With SavedPartly and Unknown, the volume stays."
+                            enum:
+                              - Empty
+                              - SavedWhole
+                              - Compared
+                              - Removed
+                              - Released
+                              - SavedPartly
+                              - Unknown
+                          backup:
+                            type: string
+                            maxLength: 4096
+                            description: The EtcdBackup that the verdict rests on.
+                    oldCopyUID:
+                      type: string
+                      maxLength: 4096
+                      description: In a failover in place, the PVC that becomes status.oldCopyUID.
+                    failure:
+                      type: object
+                      description: Why a restore in place cannot succeed. Its EtcdRestore then fails.
+                      required:
+                        - reason
+                        - message
+                      properties:
+                        reason:
+                          type: string
+                          maxLength: 4096
+                          description: The reason of the EtcdRestore's condition.
+                        message:
+                          type: string
+                          maxLength: 4096
+                          description: The cause.
+                  x-kubernetes-validations:
+                    - rule: "!has(self.request) || has(self.ordinal) || self.phase in ['Stop', 'Preserve', 'RollBack']"
+                      message: a replacement chooses its seed before the phase Prepare
+                seed:
+                  type: object
+                  description: The operator moves this field into status.seeding.
+                  required:
+                    - podUid
+                    - grantedAt
+                    - started
+                  properties:
+                    podUid:
+                      type: string
+                      maxLength: 4096
+                      description: The UID of the pod.
+                    grantedAt:
+                      type: string
+                      format: date-time
+                      description: When the permit was granted.
+                    started:
+                      type: boolean
+                      description: Whether the operator has seen the seed running.
+                restoring:
+                  type: object
+                  description: The operator moves this field into status.seeding.
+                  required:
+                    - restoreUID
+                    - startedAt
+                  properties:
+                    restoreUID:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
+                    recoveryID:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
+                    volumes:
+                      type: array
+                      description: The operator moves this field into status.seeding.
+                      maxItems: 32
+                      items:
+                        type: integer
+                        format: int64
+                        description: A pod ordinal.
+                      x-kubernetes-list-type: atomic
+                    replacedStoreRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: The operator moves this field into status.seeding.
+                    ordinal:
+                      type: integer
+                      format: int64
+                      description: The operator moves this field into status.seeding.
+                    promotes:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
+                    keeps:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
+                    compared:
+                      type: array
+                      description: The operator moves this field into status.seeding.
+                      maxItems: 32
+                      items:
+                        type: integer
+                        format: int64
+                        description: A pod ordinal.
+                      x-kubernetes-list-type: atomic
+                    storeRef:
+                      type: object
+                      required:
+                        - name
+                      x-kubernetes-map-type: atomic
+                      properties:
+                        name:
+                          type: string
+                          description: The name of the object, in the same namespace.
+                          maxLength: 253
+                          x-kubernetes-validations:
+                            - rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                              message: "must be the name of an object: lower-case letters, digits, '-' and '.', such as my-store"
+                      description: The operator moves this field into status.seeding.
+                    key:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
+                    sha256:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
+                    startedAt:
+                      type: string
+                      format: date-time
+                      description: The operator moves this field into status.seeding.
+                    formerClusterID:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
+                    formerLife:
+                      type: string
+                      maxLength: 4096
+                      description: The operator moves this field into status.seeding.
                 lineage:
                   type: object
                   description: Where the data of status.clusterID came from. Absent if the cluster has adopted or joined its data.
@@ -2930,25 +3106,6 @@ spec:
                   type: string
                   format: date-time
                   description: When the operator detected the loss of quorum, or a standby lost its primary. Absent while the cluster is available.
-                seed:
-                  type: object
-                  description: The pod that is permitted to bootstrap the cluster. The operator records it before sending the permit, so that only one pod receives it.
-                  required:
-                    - podUid
-                    - grantedAt
-                    - started
-                  properties:
-                    podUid:
-                      type: string
-                      maxLength: 4096
-                      description: The UID of the pod.
-                    grantedAt:
-                      type: string
-                      format: date-time
-                      description: When the permit was granted.
-                    started:
-                      type: boolean
-                      description: Whether the operator has seen the member running.
                 leader:
                   type: string
                   maxLength: 4096
@@ -3264,6 +3421,28 @@ spec:
                             type: string
                             format: date-time
                             description: When the operator found the Node missing. spec.autoReplace.nodeGoneFor counts from this time.
+                      volume:
+                        type: object
+                        description: Present while the pod has no member, if its volume may be deleted.
+                        required:
+                          - uid
+                          - verdict
+                        properties:
+                          uid:
+                            type: string
+                            maxLength: 4096
+                            description: The UID of the PVC.
+                          verdict:
+                            type: string
+                            description: "Empty: it holds no data. SavedWhole: a verified snapshot has all of it. Compared: the new data contains it. Removed: a healthy quorum has removed its member. Released: a person has given it up. With SavedPartly and Unknown, the volume stays."
+                            enum:
+                              - Empty
+                              - SavedWhole
+                              - Compared
+                              - Removed
+                              - Released
+                              - SavedPartly
+                              - Unknown
                       version:
                         type: string
                         maxLength: 4096
@@ -3398,7 +3577,7 @@ spec:
                         description: A human-readable explanation of the status.
                         maxLength: 4096
               x-kubernetes-validations:
-                - rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : (has(self.restoring) && (!has(oldSelf.restoring) || self.restoring.restoreUID != oldSelf.restoring.restoreUID)) || (has(self.takeOver) && self.takeOver.phase == 'GivenBack'))"
+                - rule: "!has(oldSelf.clusterID) || (has(self.clusterID) ? self.clusterID == oldSelf.clusterID : (has(self.seeding) && has(self.seeding.request) && !has(oldSelf.seeding)) || (has(self.takeOver) && self.takeOver.phase == 'GivenBack'))"
                   message: clusterID can change only when an in-place restore or a recovery starts, because it identifies the cluster's data
                   fieldPath: .clusterID
           x-kubernetes-validations:

@@ -14,6 +14,7 @@ import { BY_CLUSTER_OF_USER } from "../../user/user-indexes.ts";
 import { inPlaceRestores } from "./observe-replacement.ts";
 import { wasBootstrapped, pendingAccess } from "../../../types/cluster/incarnation.ts";
 import { followsPartner } from "../../../types/cluster/partner-state.ts";
+import { replacementOf } from "../../../types/cluster/seeding-schema.ts";
 
 /** How long a result that agrees with the spec is cached. Each query adds an entry to the members' Raft log. */
 export const AUTH_CACHE_TTL_MS = 60_000;
@@ -100,7 +101,7 @@ function isBeingReplaced(dependencies: Pick<ControllerDependencies, "informers">
   const isRequested = inPlaceRestores(dependencies, cluster).some(
     ({ status }) => status?.phase !== "Completed" && status?.phase !== "Failed",
   );
-  return isRequested || cluster.status?.restoring !== undefined;
+  return isRequested || replacementOf(cluster.status) !== undefined;
 }
 
 /** Checks whether the cached result may stand in for a query. */

@@ -108,7 +108,7 @@ export async function observeCluster(
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);
   const seedRestore = await observeSeedRestore(dependencies, cluster);
-  const replacing = observeReplacement(dependencies, cluster, objects);
+  const replacing = observeReplacement(dependencies, cluster);
   const changeFor = (desired: EtcdCluster): TemplateChange | undefined =>
     objects.statefulSet && observeTemplate(dependencies, withAuth(desired, auth), objects.statefulSet, objects);
   const change = changeFor(cluster);
@@ -245,12 +245,10 @@ function isRefusalObsolete(objects: readonly ClusterObject[], refusedKey: Refusa
 function recordedState(cluster: EtcdCluster, objects: ClusterObjects): RecordedState {
   const { status } = cluster;
   const autoGrowSize = status?.autoGrowSize ?? adoptedRecord(cluster, objects).autoGrowSize;
-  const { clusterID, seed, operation, quorumLostAt, oldCopyUID, highestRevision, voters, learners, members } =
-    status ?? {};
+  const { clusterID, operation, quorumLostAt, oldCopyUID, highestRevision, voters, learners, members } = status ?? {};
   const ready = findCondition(status?.conditions, "Ready");
   return {
     ...(clusterID !== undefined && { clusterId: clusterID }),
-    ...(seed && { seed: { podUid: seed.podUid, started: seed.started } }),
     ...(operation && { operation: parseOperation(operation) }),
     ...(quorumLostAt !== undefined && { quorumLostAt }),
     ...(oldCopyUID !== undefined && { oldCopyUid: oldCopyUID }),

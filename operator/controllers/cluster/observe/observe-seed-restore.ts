@@ -16,6 +16,7 @@ import type { EtcdBackupStatus } from "../../../types/backup/etcd-backup.ts";
 import type { JobSpace } from "../../../types/jobs/job-space.ts";
 import type { EtcdBackupStore } from "../../../types/store/etcd-backup-store.ts";
 import { BY_CLUSTER_REF, BY_STORE } from "../../backup/backup-indexes.ts";
+import { replacementOf } from "../../../types/cluster/seeding-schema.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;
 type ObserverDependencies = Pick<ControllerDependencies, "client" | "informers" | "clock">;
@@ -74,7 +75,7 @@ export async function restoreJobOutcome(dependencies: ObserverDependencies, clus
   const job = findRestoreJob(dependencies, cluster);
   const outcome = await observeJob(dependencies, job, pods);
   const isFromEarlierRestore =
-    cluster.status?.restoring && job?.spec && !belongsToIncarnation(job.spec.template, incarnationOf(cluster));
+    replacementOf(cluster.status) && job?.spec && !belongsToIncarnation(job.spec.template, incarnationOf(cluster));
   return isFromEarlierRestore && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
 }
 

@@ -7,6 +7,7 @@ import { type SnapshotRequest, survivorBackup } from "../../../resources/backup/
 import { judgeSnapshot } from "../../../types/backup/snapshot-verdict.ts";
 import { keyText } from "../../../kube/object-key.ts";
 import { recoveryId } from "../../../resources/backup/recovery-id.ts";
+import { replacementOf } from "../../../types/cluster/seeding-schema.ts";
 
 type Caches = Pick<ControllerDependencies, "informers">;
 
@@ -31,8 +32,8 @@ export function observeSnapshots(
       message = "it has not started",
     } = backup.status ?? {};
     // A backup that was still waiting for its member when the pods stopped has the new data.
-    if (!fromVolume && status?.restoring && clusterId !== undefined && clusterId === status.clusterID) return [];
-    const isSource = key !== undefined && key === status?.restoring?.key;
+    if (!fromVolume && replacementOf(status) && clusterId !== undefined && clusterId === status?.clusterID) return [];
+    const isSource = key !== undefined && key === status?.seeding?.snapshot?.key;
     const snapshot = { name: backup.metadata.name, ordinal, fromVolume, revision, raftTerm, raftIndex, isSource };
     if (backup.spec.member !== desired.spec.member)
       return [{ ...snapshot, state: "Failed", message: "it is not a backup of that member" }];
@@ -47,18 +48,11 @@ export function observeSnapshots(
 
 /** Identifies a restore in place, once it has found its snapshot. */
 export function restoreSnapshotRequest({ metadata, spec, status }: EtcdRestore): SnapshotRequest | undefined {
-  const replacedStoreRef = spec.replacedData?.storeRef;
-  return (
-    status?.snapshot && {
-      restoreUID: metadata.uid,
-      storeRef: status.snapshot.storeRef,
-      ...(replacedStoreRef && { replacedStoreRef }),
-    }
-  );
+  return status?.snapshot && { id: metadata.uid, storeRef: spec.replacedData?.storeRef ?? status.snapshot.storeRef };
 }
 
 /**
- * Identifies the current recovery. Its `restoreUID` includes the spec's generation, so that a request that is withdrawn
+ * Identifies the current recovery. Its `id` includes the spec's generation, so that a request that is withdrawn
  * and then repeated does not resume the abandoned incarnation.
  */
 export function recoverySnapshotRequest(
@@ -67,5 +61,5 @@ export function recoverySnapshotRequest(
 ): SnapshotRequest | undefined {
   const storeRef = recoveryID === recoveryId(cluster) ? cluster.spec.recovery?.storeRef : undefined;
   if (recoveryID === undefined) return undefined;
-  return { restoreUID: `recovery-${String(cluster.metadata.generation)}`, recoveryID, ...(storeRef && { storeRef }) };
+  return { id: `recovery-${String(cluster.metadata.generation)}`, recoveryID, ...(storeRef && { storeRef }) };
 }

@@ -10,6 +10,7 @@ import { claimName, policyConfigName } from "../../../types/names.ts";
 import type { ClusterObjects, StoredClaim, StoredPod, StoredStatefulSet } from "../cluster-objects.ts";
 import { inheritedFrom, withInheritedMetadata } from "../../../resources/inherited-metadata.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
+import { seedOrdinal } from "../../../plan/cluster/seeding/seed.ts";
 
 /**
  * Checks with dry runs whether the API server would accept replacements for the pods and claims that the planner may
@@ -33,7 +34,10 @@ export async function withDryRuns(
   const checkPod = async (observed: Pod): Promise<Pod> => {
     const { ordinal, upToDate } = observed;
     const oldPod = pods.find((entry) => entry.ordinal === ordinal)?.pod;
-    if (!oldPod || (upToDate && !ordinalsWithNewVolume.has(ordinal) && !(isRestoreNext && ordinal === 0)))
+    if (
+      !oldPod ||
+      (upToDate && !ordinalsWithNewVolume.has(ordinal) && !(isRestoreNext && ordinal === seedOrdinal(observation)))
+    )
       return observed;
     if (observation.policy?.isConfigMissing) {
       const config = `the ConfigMap ${policyConfigName(cluster.metadata.name)}`;

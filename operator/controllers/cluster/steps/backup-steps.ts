@@ -18,7 +18,7 @@ export const BACKUP_STEPS = {
     const { dependencies, cluster } = context;
     const restore = pendingInPlaceRestore(dependencies, cluster);
     const request = {
-      Replacement: cluster.status?.restoring,
+      Replacement: cluster.status?.seeding?.request,
       RestoreRequest: restore && restoreSnapshotRequest(restore),
       Recovery: recoverySnapshotRequest(cluster),
     }[purpose];

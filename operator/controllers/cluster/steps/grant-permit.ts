@@ -3,6 +3,8 @@ import { sendPermit } from "../../../etcd/identity.ts";
 import type { Permit } from "../../../etcd/permit.ts";
 import { isProbedExternal } from "../../../plan/cluster/member-pod.ts";
 import type { Partner } from "../../../plan/cluster/partner/observed-partner.ts";
+import { seedingOf } from "../../../plan/cluster/seeding/phases.ts";
+import type { Seeding } from "../../../types/cluster/seeding-schema.ts";
 import type { GrantAdopt, GrantJoin, GrantSeed } from "../../../plan/cluster/step.ts";
 import { accessToCorrect, restoredAuth } from "../../../plan/user/restored-auth.ts";
 import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
@@ -41,17 +43,19 @@ function recordSeed(
   { pod, podUid, revision = 0, formerRevision }: GrantSeed,
   context: StepContext,
 ): Promise<StepContext> {
-  const { seeding, restoring, highestRevision: seenRevision = 0 } = context.cluster.status ?? {};
+  const { status } = context.cluster;
+  // A site of a new pair has no record until it becomes the one that starts the cluster.
+  const seeding: Seeding = status?.seeding ?? seedingOf(context.observation);
   // The member may serve clients and lose its disk before the operator observes its revision.
-  const highestRevision = Math.max(revision, seenRevision);
-  const clusterID = seeding?.parent?.clusterID ?? restoring?.formerClusterID;
+  const highestRevision = Math.max(revision, status?.highestRevision ?? 0);
+  const clusterID = (seeding.parent ?? seeding.wayBack)?.clusterID;
   const parent = clusterID !== undefined &&
     formerRevision !== undefined && { clusterID, revision: formerRevision, member: pod };
+  const permit = { podUid, grantedAt: timestamp(context.dependencies.clock.unixMs()), started: false };
   return recordStatus(context, {
-    ...context.cluster.status,
-    seed: { podUid, grantedAt: timestamp(context.dependencies.clock.unixMs()), started: false },
+    ...status,
+    seeding: { ...seeding, permit, ...(parent && { parent }) },
     ...(highestRevision > 0 && { highestRevision }),
-    ...(seeding && parent && { seeding: { ...seeding, parent } }),
   });
 }
 

@@ -5,7 +5,7 @@ import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
 import { clusterPeers } from "../cluster-clients.ts";
 import type { StoredPod } from "../cluster-objects.ts";
 import { clientEndpoint, peerEndpoint } from "../observe/probe-members.ts";
-import { recordStatus } from "./record-status.ts";
+import { recordSeeding } from "./record-status.ts";
 import { StepError } from "./step-error.ts";
 import type { StepContext } from "./step-executor.ts";
 
@@ -20,10 +20,9 @@ export async function verifyData(step: VerifyData, context: StepContext): Promis
 /** Asks a waiting pod to build a new cluster beside its member's data. It returns once that work has begun. */
 export async function promoteVolume(step: PromoteVolume, context: StepContext): Promise<void> {
   const { dependencies, cluster } = context;
-  const { seeding } = cluster.status ?? {};
   // Only the old data says which cluster a promoted copy belongs to, and the pod stops reporting that once it is prepared.
   const parent = { clusterID: step.clusterId, member: step.pod };
-  await recordStatus(context, { ...context.cluster.status, ...(seeding && { seeding: { ...seeding, parent } }) });
+  await recordSeeding(context, (seeding) => ({ ...seeding, parent }));
   const request = {
     memberId: step.memberId,
     etcdClusterId: step.clusterId,

@@ -1,6 +1,10 @@
+import { must } from "../../../../server/base/assert.ts";
+import { covers } from "../../../kube/covers.ts";
 import { clusterKind } from "../../../kube/kvorum-kinds.ts";
 import { patchStatus } from "../../../kube/patch-status.ts";
 import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-status.ts";
+import type { Seeding } from "../../../types/cluster/seeding-schema.ts";
+import { StepError } from "./step-error.ts";
 import type { StepContext } from "./step-executor.ts";
 
 /**
@@ -8,9 +12,21 @@ import type { StepContext } from "./step-executor.ts";
  * object has changed since, the write fails with Conflict and the rest of the step does not run. Returns the context
  * with the written cluster.
  */
-export async function recordStatus(context: StepContext, status: EtcdClusterStatus): Promise<StepContext> {
+export async function recordStatus<Context extends Pick<StepContext, "dependencies" | "cluster">>(
+  context: Context,
+  status: EtcdClusterStatus,
+): Promise<Context> {
   const { client, informers } = context.dependencies;
-  return { ...context, cluster: await patchStatus(client, clusterKind, context.cluster, status, informers.clusters) };
+  const cluster = await patchStatus(client, clusterKind, context.cluster, status, informers.clusters);
+  if (!covers(cluster.status?.seeding, status.seeding))
+    throw new StepError("the API server has dropped fields of status.seeding: apply the CRDs of this release");
+  return { ...context, cluster };
+}
+
+/** Changes `status.seeding` in the same way. */
+export function recordSeeding(context: StepContext, change: (seeding: Seeding) => Seeding): Promise<StepContext> {
+  const { status } = context.cluster;
+  return recordStatus(context, { ...status, seeding: change(must(status?.seeding)) });
 }
 
 /** Changes the status in the same way, as the last action of a step. */

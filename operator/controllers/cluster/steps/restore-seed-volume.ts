@@ -27,9 +27,10 @@ import { strandedPods } from "../../stranded-pods.ts";
 import { createClaim } from "../create-claim.ts";
 import { findRestoreJob, restoreJobSpace, snapshotRecords } from "../observe/observe-seed-restore.ts";
 import { patchClaim } from "./patch-claim.ts";
-import { recordStatus } from "./record-status.ts";
+import { recordSeeding } from "./record-status.ts";
 import { StepError } from "./step-error.ts";
 import type { StepContext, StepExecutors } from "./step-executor.ts";
+import { replacementOf } from "../../../types/cluster/seeding-schema.ts";
 
 /** The steps that restore a backup into the volume of the seed, which is a cluster's first member. */
 export const SEED_RESTORE_STEPS = {
@@ -83,7 +84,7 @@ async function createRestoreJob(context: StepContext): Promise<void> {
   const desired = snapshotJob(job, store, restoreJobSpace(dependencies, cluster, store, key));
   const isOwned = ({ metadata }: StoredJob): boolean =>
     metadata.ownerReferences?.some(({ uid }) => uid === cluster.metadata.uid) === true;
-  const subject = { store, cluster: cluster.spec, isForNewCluster: !cluster.status?.restoring };
+  const subject = { store, cluster: cluster.spec, isForNewCluster: !replacementOf(cluster.status) };
   if (!(await createJob(dependencies, desired, subject, isOwned)))
     throw new ForeignObjectError(jobKind.kind, desired.metadata.name);
 }
@@ -106,10 +107,9 @@ function revisionsToAvoid(
 /** Records which cluster the snapshot comes from, if an object says so and the request has not. */
 async function recordParent(context: StepContext, store: EtcdBackupStore, key: string): Promise<void> {
   const { dependencies, cluster } = context;
-  const { seeding } = cluster.status ?? {};
   const { clusterID, revision } =
     snapshotRecords(dependencies, cluster, store, key).find((record) => record.clusterID) ?? {};
-  if (!seeding || seeding.parent || clusterID === undefined) return;
+  if (cluster.status?.seeding?.parent || clusterID === undefined) return;
   const parent = { clusterID, ...(revision !== undefined && { revision }) };
-  await recordStatus(context, { ...cluster.status, seeding: { ...seeding, parent } });
+  await recordSeeding(context, (seeding) => ({ ...seeding, parent }));
 }

@@ -9,9 +9,9 @@ import { hasQuorum } from "../quorum.ts";
 import { restartOutdated } from "./restart-outdated.ts";
 import type { GrantAdopt, TakeClaim, TakeObjects } from "../step.ts";
 import { memberPods } from "../storage/kept-copies.ts";
-import { bootstrapOperation } from "../seeding/bootstrap-operation.ts";
 import { isAdoptionTarget, volumeRole } from "../storage/volume-role.ts";
 import { recordClusterId } from "../membership/cluster-identity.ts";
+import { seedingOperation } from "../seeding/seed.ts";
 
 /** How long the adoption of the first member waits for the other pods to respond. */
 const POD_WAIT_MS = 60_000;
@@ -127,7 +127,7 @@ function adoptionPermitStep(observation: Observation, pod: Pod): GrantAdopt | un
  */
 function awaitAllPods(observation: Observation): Decision | undefined {
   const { cluster, recorded, claims, statefulSet, nowMs } = observation;
-  const adopting = bootstrapOperation(observation);
+  const adopting = seedingOperation(observation);
   const size = adoptedSize(observation);
   if (size === 0) {
     const others = formerUids(claims);
@@ -172,7 +172,7 @@ function blockOnMixedClusters(observation: Observation): Decision | undefined {
 function awaitAdoptedMembers(observation: Observation): Decision {
   const size = adoptedSize(observation);
   const starting = observation.pods.filter(({ process }) => process.kind === "Starting").length;
-  const adopting = bootstrapOperation(observation);
+  const adopting = seedingOperation(observation);
   const isWithinDeadline = stalledForMs(observation, adopting.startedMs, observation.pods) < QUORUM_WAIT_MS;
   if (isWithinDeadline && (starting > size / 2 || !haveAllPodsResponded(observation))) {
     const message = `waiting for the adopted members to form a quorum: ${describePods(observation)}`;
@@ -214,6 +214,6 @@ function adoptionDecision(
   message: string,
 ): Decision {
   const { recorded } = observation;
-  const inFlight = recorded.clusterId === undefined ? bootstrapOperation(observation) : recorded.operation;
+  const inFlight = recorded.clusterId === undefined ? seedingOperation(observation) : recorded.operation;
   return { step, reason: "Adopting", message, ...(inFlight && { operation: inFlight }) };
 }

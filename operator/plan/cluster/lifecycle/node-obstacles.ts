@@ -1,11 +1,11 @@
 import { claimName, podName } from "../../../types/names.ts";
-import { claimAt, podAt, seedOrdinal, unhealthyPodMessage } from "../member-pod.ts";
+import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { ObservedNode } from "../observed-node.ts";
 import type { Decision } from "../decision.ts";
 import { RETRY_MS, isPassive, wait } from "../make-decision.ts";
-import { volumeRole } from "../storage/volume-role.ts";
+import { seedOrdinal } from "../seeding/seed.ts";
 
 /** How long a dead node may still be reported as ready. Kubernetes needs about 50 seconds by default. */
 const NODE_DETECTION_LIMIT_MS = 120_000;
@@ -16,7 +16,7 @@ const NODE_DETECTION_LIMIT_MS = 120_000;
  */
 export function obstaclesBeforeStop(observation: Observation): readonly string[] {
   const pods = observation.pods.filter((pod) => isNodeDown(pod.node) || mayBeOnDeadNode(observation, pod));
-  const seed = observation.claims.find((claim) => volumeRole(observation, claim) !== "Kept")?.ordinal;
+  const seed = seedOrdinal(observation);
   const volumes = observation.claims.filter(({ ordinal }) => {
     const pod = podAt(observation, ordinal);
     return (ordinal === seed || pod?.node !== undefined) && !pods.some((other) => other === pod);
@@ -30,7 +30,7 @@ export function obstaclesBeforeStop(observation: Observation): readonly string[]
 /** Describes the nodes that hold up an in-place restore which has begun to stop the pods. */
 export function obstaclesAfterStop(observation: Observation): readonly string[] {
   const seed = seedOrdinal(observation);
-  const isPromotion = observation.replacement?.promotion !== undefined;
+  const isPromotion = observation.replacement?.source === "Volume";
   const pods = observation.pods.filter(({ ordinal, node, terminating }) => {
     if (isPromotion && ordinal !== seed) return false;
     // A pod that the kubelet fails to delete is the only sign of a dead node that the operator may not read.
@@ -50,6 +50,11 @@ export function canRestartOnNode(observation: Observation, ordinal: number | und
 /** Checks whether the node's kubelet is known to be unable to stop or start a pod. */
 export function isNodeDown(node: ObservedNode | undefined): boolean {
   return node?.state === "Unreachable" || node?.state === "NotReady";
+}
+
+/** Checks whether a pod is due to stop, on a node that may be dead. */
+export function isLeftBehind({ terminating, process, node }: Pod): boolean {
+  return terminating && (process.kind === "Unreachable" || isNodeDown(node));
 }
 
 function isUnusable(node: ObservedNode | undefined): boolean {

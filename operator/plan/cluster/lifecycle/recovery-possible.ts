@@ -15,9 +15,12 @@ import { fenceMessage } from "../partner/fence.ts";
 import { promotableCopies, promotionObstacle } from "../partner/promote-volume.ts";
 import { blindSpot, secondPrimaryMessage } from "../partner/second-primary.ts";
 import { hasDiverged, isHistoryUnknown, partnerProblem, partnerRunning } from "../partner/site-members.ts";
+import { failingPods } from "../status/failing-pods.ts";
+import { deleteDiskCommand } from "../volume-problem.ts";
 import { membersToGiveUp } from "../seeding/newer-data.ts";
 import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
 import { areMembersResuming } from "../membership/quorum-lost.ts";
+import { seedOrdinal } from "../seeding/seed.ts";
 
 type Update = ConditionUpdate<"RecoveryPossible"> & { readonly reason: ClusterReason };
 
@@ -46,9 +49,8 @@ function isRefused(observation: Observation): boolean {
  * only waited, it would continue unattended at the next cut of the link.
  */
 function isOvertaken(observation: Observation): boolean {
-  const { replacement, recorded } = observation;
-  const canRollBack = replacement?.formerClusterId !== undefined && recorded.seed?.started !== true;
-  return canRollBack && secondPrimaryMessage(observation) !== undefined;
+  const { wayBack, permit } = observation.replacement ?? {};
+  return wayBack !== undefined && !permit?.started && secondPrimaryMessage(observation) !== undefined;
 }
 
 /**
@@ -58,7 +60,7 @@ function isOvertaken(observation: Observation): boolean {
 export function recoveryPossible(observation: Observation, decision: Decision): Update {
   const lostAt = quorumLostAt(observation);
   if (lostAt !== undefined && observation.replacement)
-    return { type, status: "False", reason: "RestoringVolume", message: "the cluster is being rebuilt" };
+    return { type, status: "False", reason: "RestoringVolume", message: rebuildMessage(observation) };
   const refusal = secondPrimaryMessage(observation);
   const fence = fenceMessage(observation);
   if (refusal !== undefined && (lostAt !== undefined || fence !== undefined || decision.reason === "PartnerIsPrimary"))
@@ -89,6 +91,12 @@ export function recoveryPossible(observation: Observation, decision: Decision): 
     `If ${dependsOnPartner(observation) ? "the primary is lost and fenced" : "the other members cannot return"}, set spec.recovery: {${member}${givenUp}quorumLostAt: "${lostAt}"${store}}`,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
+}
+
+function rebuildMessage(observation: Observation): string {
+  const seed = seedOrdinal(observation);
+  const advice = `if the volume of its first member is lost, run ${deleteDiskCommand(observation, seed)}`;
+  return `the cluster is being rebuilt${failingPods(observation).includes(seed) ? `; ${advice}` : ""}`;
 }
 
 /** Returns what a request must say besides this member's name, so that the operator accepts it. */

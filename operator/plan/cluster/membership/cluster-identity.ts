@@ -1,8 +1,8 @@
 import { RETRY_MS, wait, act } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation } from "../observation.ts";
-import { bootstrapOperation } from "../seeding/bootstrap-operation.ts";
 import { clusterIdOf } from "../member-pod.ts";
+import { seedingOperation } from "../seeding/seed.ts";
 
 /**
  * Returns a decision to wait if the pods report different cluster IDs, or an ID other than the one in the status. Two
@@ -27,7 +27,7 @@ export function recordClusterId(observation: Observation): Decision | undefined 
     const clusterId = clusterIdOf(pod);
     if (clusterId === undefined) continue;
     const message = `${pod.name} is running with cluster ID ${clusterId}`;
-    return act({ kind: "LatchCluster", clusterId }, "Bootstrapping", message, bootstrapOperation(observation));
+    return act({ kind: "LatchCluster", clusterId }, "Bootstrapping", message, seedingOperation(observation));
   }
   return undefined;
 }

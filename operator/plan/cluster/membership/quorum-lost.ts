@@ -1,15 +1,7 @@
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, restartForLogin } from "../login-required.ts";
-import {
-  faultsOf,
-  hasFreshVolume,
-  unhealthyPodMessage,
-  isHealthy,
-  ordinalsWithoutPod,
-  podAt,
-  seedOrdinal,
-} from "../member-pod.ts";
+import { faultsOf, hasFreshVolume, unhealthyPodMessage, isHealthy, ordinalsWithoutPod, podAt } from "../member-pod.ts";
 import { stalledForMs } from "../member-progress.ts";
 import type { Claim, Observation, Pod } from "../observation.ts";
 import { plannedStop } from "../planned-stop.ts";
@@ -18,7 +10,9 @@ import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { hasDiverged, partnerProblem } from "../partner/site-members.ts";
+import { claimsWithRole, firstFormerOrdinal } from "../storage/volume-role.ts";
 import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
+import { seedOrdinal } from "../seeding/seed.ts";
 
 /** How long a cluster that leaves hibernation may make no progress before it is reported as QuorumLost. */
 const RESUMING_MS = 600_000;
@@ -118,7 +112,12 @@ function hasLostMajority(observation: Observation): boolean {
  */
 function existingReplicas(observation: Observation): number {
   const { members = [], claims, cluster, replacement } = observation;
-  if (replacement) return seedOrdinal(observation) + 1;
+  if (replacement) {
+    const joined = claimsWithRole(observation, "Member").filter(
+      ({ ordinal }) => ordinal < firstFormerOrdinal(observation),
+    );
+    return Math.max(seedOrdinal(observation), ...joined.map(({ ordinal }) => ordinal)) + 1;
+  }
   // During an adoption, the former EtcdCluster's claims may hold members too, and some of those claims may be gone.
   const isAdopting = cluster.adopt !== undefined;
   const isMemberClaim = ({ isOwned, formerUid }: Claim): boolean =>

@@ -89,7 +89,7 @@ export function respondingPartners(partner: Partner | undefined): readonly Runni
 interface OwnCluster {
   readonly partner?: Partner;
   readonly recorded: { readonly clusterId?: HexId };
-  readonly replacement?: { readonly formerClusterId?: HexId };
+  readonly replacement?: { readonly wayBack?: { readonly clusterID: HexId } };
 }
 
 /**
@@ -97,7 +97,7 @@ interface OwnCluster {
  * because it needs nothing from this site to regain one.
  */
 export function partnerPrimary({ partner, recorded, replacement }: OwnCluster): PartnerPod | undefined {
-  const ownId = recorded.clusterId ?? replacement?.formerClusterId;
+  const ownId = recorded.clusterId ?? replacement?.wayBack?.clusterID;
   const voters = partner?.pods.filter(
     ({ running }) => running?.isLearner === false && running.site?.role !== "Standby",
   );

@@ -12,8 +12,9 @@ import { hasQuorum, voters } from "../quorum.ts";
 import { earlierCopies } from "../storage/kept-copies.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 import { dependsOnPartner } from "./observed-partner.ts";
-import { bootstrapOperation } from "../seeding/bootstrap-operation.ts";
+import { firstRows } from "../seeding/replaced-volumes.ts";
 import { isEmpty } from "../storage/volume-role.ts";
+import { seedingOperation, seedOrdinal } from "../seeding/seed.ts";
 
 /** Describes why a member cannot become the primary on its own volume. */
 export function promotionObstacle(observation: Observation, chosen: Survivor): string | undefined {
@@ -75,17 +76,18 @@ export function beginPromotion(observation: Observation, { name, ordinal, proces
   );
   const staying = behind.filter((other) => claimAt(observation, other.ordinal)?.terminating === false);
   const kept = usableSurvivors(observation).find((other) => behind.includes(other)) ?? staying[0];
-  const empty = observation.claims.filter((claim) => claim.ordinal !== ordinal && isEmpty(observation, claim));
   const isOverride = !dependsOnPartner(observation) && hasQuorum(observation);
-  const others = [...behind, ...empty, ...(isOverride ? voters(observation) : [])];
-  const compared = [...new Set(others.flatMap((other) => other.ordinal ?? []))].filter((other) => other !== ordinal);
+  const compared = [{ ordinal }, ...behind, ...(isOverride ? voters(observation) : [])].map((other) => other.ordinal);
+  const oldCopyUID = claimAt(observation, kept?.ordinal)?.uid;
   const data =
     process.kind === "Running" ? `revision ${String(process.revision)} and the rest of its log` : "its kept copy";
   return act(
     {
       kind: "BeginReplacement",
-      volumes: [],
-      promotion: { ordinal, compared, ...(kept && { keptOrdinal: kept.ordinal }) },
+      volumes: firstRows(observation, (claim) => ({
+        verdict: compared.includes(claim.ordinal) ? "Compared" : "Unknown",
+      })),
+      promotion: { ordinal, ...(oldCopyUID !== undefined && { oldCopyUID }) },
       ...(isOverride && { isOverride }),
     },
     "Recovering",
@@ -99,16 +101,16 @@ export function beginPromotion(observation: Observation, { name, ordinal, proces
  * or has had it. Until then nothing is lost, and the request can be withdrawn.
  */
 export function prepareSeed(observation: Observation, pod: Pod): Decision | undefined {
-  const { replacement, recorded } = observation;
+  const { replacement } = observation;
   const { name, uid, ordinal, process } = pod;
-  if (!replacement?.promotion || process.kind !== "Waiting") return undefined;
+  if (replacement?.source !== "Volume" || process.kind !== "Waiting") return undefined;
   const { promotion, memberId, former, volume } = process;
-  if (promotion?.state === "Prepared" || (recorded.seed && volume === "Granted")) return undefined;
-  const operation = bootstrapOperation(observation);
+  if (promotion?.state === "Prepared" || (replacement.permit && volume === "Granted")) return undefined;
+  const operation = seedingOperation(observation);
   const message = `${name} is building the new cluster beside its data`;
   if (promotion?.state === "Running") return wait("Recovering", message, RETRY_MS.memberProcess, operation);
   // A recovery promotes a kept copy, which belongs to an earlier cluster.
-  const isExpected = replacement.cause === "Recovery" || former?.clusterId === replacement.formerClusterId;
+  const isExpected = replacement.cause === "Recovery" || former?.clusterId === replacement.wayBack?.clusterID;
   if (!promotion && memberId !== undefined && former && isExpected)
     return act(
       { kind: "PromoteVolume", pod: name, podUid: uid, memberId, clusterId: former.clusterId },
@@ -124,9 +126,10 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
 
 /** Reports a seed whose pod cannot run, while the request can still be withdrawn. */
 export function reportFailingSeed(observation: Observation): Decision | undefined {
-  const { cluster, replacement, recorded } = observation;
-  const ordinal = replacement?.promotion?.ordinal;
-  if (ordinal === undefined || recorded.seed || !failingPods(observation).includes(ordinal)) return undefined;
+  const { cluster, replacement } = observation;
+  const ordinal = seedOrdinal(observation);
+  if (replacement?.source !== "Volume" || replacement.permit || !failingPods(observation).includes(ordinal))
+    return undefined;
   if (podAt(observation, ordinal)?.isFirstCrash && !nodeProblem(observation, ordinal)) return undefined;
   const cause = unhealthyPodMessage(observation, ordinal);
   return blockPromotion(observation, podName(cluster.name, ordinal), cause, "get its pod running, or ");
@@ -134,5 +137,5 @@ export function reportFailingSeed(observation: Observation): Decision | undefine
 
 function blockPromotion(observation: Observation, name: string, cause: string, retry: string): Decision {
   const message = `${name} cannot be promoted (${cause}): ${retry}remove spec.recovery, and then name another member`;
-  return wait("RecoveryBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
+  return wait("RecoveryBlocked", message, RETRY_MS.pod, seedingOperation(observation));
 }

@@ -57,7 +57,7 @@ function markedSuccessor(observation: Observation): HexId | undefined {
 
 function isSuccessor(observation: Observation, rival: RunningMember): boolean {
   const { recorded, replacement, partner } = observation;
-  const ownId = recorded.clusterId ?? replacement?.formerClusterId;
+  const ownId = recorded.clusterId ?? replacement?.wayBack?.clusterID;
   if (rival.clusterId === ownId) return false;
   const holdsVoters =
     ownId === undefined

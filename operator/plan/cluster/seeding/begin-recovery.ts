@@ -1,6 +1,5 @@
 import { isStored } from "../../../types/backup/snapshot-verdict.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
 import { areMembersResuming } from "../membership/quorum-lost.ts";
 import { memberDamage } from "../member-damage.ts";
@@ -13,10 +12,10 @@ import type { Recovery } from "./replacement.ts";
 import { type Survivor, majoritySurvives, runningMembers, survivors } from "../lifecycle/survivors.ts";
 import { hasDiverged } from "../partner/site-members.ts";
 import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
-import { newestFirst } from "./member-snapshots.ts";
+import { firstRows, newestFirst } from "./replaced-volumes.ts";
 import { giveUpAdvice, isGivenUp, membersToGiveUp, newerDataMessage } from "./newer-data.ts";
 import { plannedStop } from "../planned-stop.ts";
-import { replaceableClaims } from "../storage/volume-role.ts";
+import { seedingOperation } from "./seed.ts";
 
 /** How long a starting member may make no progress. One that never received its data never finishes starting. */
 const STARTING_LIMIT_MS = 120_000;
@@ -147,22 +146,21 @@ function stopForRecovery(
   { snapshots }: Recovery,
   { name, ordinal, process }: Survivor,
 ): Decision {
-  const covered = runningMembers(observation).filter(({ ordinal: own, process: { lastEntry } }) =>
-    newestFirst(snapshots).some(
+  const volumes = firstRows(observation, ({ ordinal: own }) => {
+    const { lastEntry } = runningMembers(observation).find((pod) => pod.ordinal === own)?.process ?? {};
+    const covering = newestFirst(snapshots).find(
       (snapshot) =>
         snapshot.raftIndex >= (lastEntry?.index ?? Infinity) &&
         (memberDamage(observation, own) ? snapshot.raftTerm === lastEntry?.term : snapshot.ordinal === own),
-    ),
-  );
-  const volumes = replaceableClaims(observation)
-    .map((claim) => claim.ordinal)
-    .filter((volume) => !covered.some((pod) => pod.ordinal === volume));
+    );
+    return covering ? { verdict: "SavedWhole", backup: covering.name } : { verdict: "Unknown" };
+  });
   const message = `rebuilding the cluster from revision ${String(process.revision)} of ${name} or later: stopping all pods first`;
   return act(
     { kind: "BeginReplacement", survivor: ordinal, volumes },
     "Recovering",
     message,
-    bootstrapOperation(observation),
+    seedingOperation(observation),
   );
 }
 

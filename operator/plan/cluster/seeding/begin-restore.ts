@@ -4,17 +4,17 @@ import type { MemberSnapshot, RestoreRequest } from "./replacement.ts";
 import type { Observation } from "../observation.ts";
 import { act } from "../make-decision.ts";
 import { blockRestart } from "../lifecycle/template-fit.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
-import { canRollBack, isSeedLost } from "./seeding.ts";
+import { canRollBack, type Seeding } from "../../../types/cluster/seeding-schema.ts";
 import { dependsOnPartner } from "../partner/observed-partner.ts";
 import { hasQuorum, mayHaveQuorum } from "../quorum.ts";
 import { obstaclesBeforeStop, reportObstacles } from "../lifecycle/node-obstacles.ts";
 import { memberDamage } from "../member-damage.ts";
 import { podAt } from "../member-pod.ts";
-import { replaceableClaims } from "../storage/volume-role.ts";
+import { firstRows } from "./replaced-volumes.ts";
 import { survivors } from "../lifecycle/survivors.ts";
 import { unconfirmedQuorum } from "../unconfirmed-quorum.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
+import { seedingOperation, seedOrdinal } from "./seed.ts";
 
 /**
  * Begins the restore in place that an EtcdRestore requests. Until it can begin, the cluster serves, and `decision` stands.
@@ -25,7 +25,7 @@ export function beginRestore(observation: Observation, decision: Decision): Deci
   if (!request || cluster.desired === 0 || (request.isFromSurvivor && mayHaveQuorum(observation))) return decision;
   const obstacles = obstaclesToBegin(observation);
   if (obstacles.length > 0) return reportObstacles(decision, "the restore stops no pod", obstacles);
-  const refusal = podAt(observation, 0)?.replacementRefusal;
+  const refusal = podAt(observation, seedOrdinal(observation))?.replacementRefusal;
   if (refusal !== undefined) return blockRestart(observation, refusal);
   // A damaged member refuses its snapshot, so only its volume is read.
   const running = survivors(observation).filter(({ ordinal }) => !memberDamage(observation, ordinal));
@@ -45,18 +45,18 @@ export function beginRestore(observation: Observation, decision: Decision): Deci
   );
 }
 
-/** Lets a requested restore follow a replacement that was abandoned, and that can neither roll back nor finish. */
-export function supersedeReplacement(observation: Observation): Decision | undefined {
+/** Lets a requested restore follow a replacement that can neither roll back nor finish, and whose data has never had an ID. */
+export function supersedeReplacement(observation: Observation, phase: Seeding["phase"]): Decision | undefined {
   const { restoreRequest, replacement, recorded, cluster } = observation;
-  if (!restoreRequest || !replacement?.isAbandoned || cluster.desired === 0) return undefined;
-  const isStuck = recorded.clusterId === undefined ? !canRollBack(observation) : isSeedLost(observation);
+  if (!restoreRequest || !replacement || recorded.clusterId !== undefined || cluster.desired === 0) return undefined;
+  const isStuck = phase === "Lost" || (replacement.isAbandoned && !canRollBack(replacement));
   return isStuck ? stopForRestore(observation, restoreRequest) : undefined;
 }
 
 function stopForRestore(observation: Observation, { discardsData }: RestoreRequest): Decision {
-  const volumes = discardsData ? [] : replaceableClaims(observation).map(({ ordinal }) => ordinal);
+  const volumes = firstRows(observation, () => ({ verdict: discardsData ? "Released" : "Unknown" }));
   const message = "an EtcdRestore is replacing the cluster's data: stopping the pods first";
-  return act({ kind: "BeginReplacement", volumes }, "RestoringVolume", message, bootstrapOperation(observation));
+  return act({ kind: "BeginReplacement", volumes }, "RestoringVolume", message, seedingOperation(observation));
 }
 
 /** An operator that is cut off could stop the pods, but could not give the restored member its permit to start. */

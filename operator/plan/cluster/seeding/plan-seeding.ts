@@ -2,18 +2,19 @@ import { must } from "../../../../server/base/assert.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
-import { type Seeding, formerPods } from "./seeding.ts";
+import { formerPods } from "./phases.ts";
+import type { Seeding } from "../../../types/cluster/seeding-schema.ts";
 import { blockOnClusterIdMismatch, recordClusterId } from "../membership/cluster-identity.ts";
 import { blockOnForeignClaims, restoreSeedVolume } from "./restore-seed-volume.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { disarmFormerAlarm } from "../membership/corrupt-alarms.ts";
 import { obstaclesAfterStop, reportObstacles } from "../lifecycle/node-obstacles.ts";
 import { planAdmitClients } from "../authentication.ts";
 import { preserveVolumes } from "./preserve-volumes.ts";
 import { regainQuorum, waitForQuorum } from "../membership/quorum-lost.ts";
-import { retireVolumes } from "./retire-volumes.ts";
+import { endAfterLoss, retireVolumes } from "./retire-volumes.ts";
 import { rollBack } from "./roll-back.ts";
 import { startSeed } from "./start-seed.ts";
+import { seedingOperation } from "./seed.ts";
 
 /**
  * Plans the phase of the procedure that starts a cluster from one member. No volume changes before the seed's permit, so a
@@ -46,6 +47,8 @@ export function planSeeding(observation: Observation, { phase, source }: Seeding
         planAdmitClients(observation) ??
         retireVolumes(observation, must(replacement))
       );
+    case "Lost":
+      return blockOnClusterIdMismatch(observation) ?? endAfterLoss(observation, must(replacement));
     case "RollBack":
       return rollBack(observation, must(replacement));
   }
@@ -54,10 +57,10 @@ export function planSeeding(observation: Observation, { phase, source }: Seeding
 /** Stops the pods, so that two clusters never serve under one name, and a Job has each volume to itself. */
 function stopPods(observation: Observation): Decision {
   const { pods, statefulSet, replacement } = observation;
-  const operation = bootstrapOperation(observation);
+  const operation = seedingOperation(observation);
   if ((statefulSet?.replicas ?? 0) > 0)
     return act({ kind: "ScaleStatefulSet", replicas: 0 }, "RestoringVolume", "stopping the pods", operation);
-  const awaited = replacement?.promotion ? formerPods(observation) : pods;
+  const awaited = replacement?.source === "Volume" ? formerPods(observation) : pods;
   const message = `waiting for ${awaited.map(({ name }) => name).join(", ")} to stop${fencingAdvice(awaited)}`;
   return wait("RestoringVolume", message, RETRY_MS.pod, operation);
 }

@@ -5,14 +5,16 @@ import type { Decision } from "../decision.ts";
 import { MAX_REPLICAS } from "../../../types/cluster/etcd-cluster-spec.ts";
 import type { MemberSnapshot, Replacement } from "./replacement.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
-import { canRollBack } from "./seeding.ts";
+import { canRollBack } from "../../../types/cluster/seeding-schema.ts";
+import { firstOrdinalWithout } from "../../../types/cluster/ordinal-limit.ts";
+import { MAY_GO } from "../../../types/cluster/volume-verdict.ts";
 import { claimName, podName } from "../../../types/names.ts";
-import { claimsWithRole } from "../storage/volume-role.ts";
-import { lastCopyDoubt, newestFirst, volumeSnapshot } from "./member-snapshots.ts";
+import { claimsWithRole, volumeRole } from "../storage/volume-role.ts";
+import { newestFirst, rowVerdict, volumeSnapshot } from "./replaced-volumes.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 import { giveUpAdvice, isGivenUp, newerDataMessage } from "./newer-data.ts";
 import { removeFinishedJob } from "./restore-seed-volume.ts";
+import { seedingOperation } from "./seed.ts";
 
 /**
  * Backs up the volumes that must be read while no member serves, and then chooses the seed's volume and its data. A restore
@@ -35,7 +37,7 @@ export function preserveVolumes(
   }
   if (ordinal < MAX_REPLICAS) return chooseSource(observation, replacement, ordinal);
   const message = `every volume may hold the last copy of writes: to release one, run ${deleteDiskCommand(observation, 0)}`;
-  return wait("RestoreBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
+  return wait("RestoreBlocked", message, RETRY_MS.pod, seedingOperation(observation));
 }
 
 /** Takes the claim of a pod that an adoption never reached. Its data is the cluster's, and is replaced with the rest. */
@@ -44,18 +46,15 @@ export function takeFormerClaim(observation: Observation): Decision | undefined 
   if (!claim) return undefined;
   const { ordinal, uid } = claim;
   const message = `adopting PVC ${claimName(observation.cluster.name, ordinal)}`;
-  return act({ kind: "TakeClaim", ordinal, uid }, "Adopting", message, bootstrapOperation(observation));
+  return act({ kind: "TakeClaim", ordinal, uid }, "Adopting", message, seedingOperation(observation));
 }
 
 /** Requests the snapshot of a volume that needs one, and waits until it is verified or has failed. */
-export function backUpVolume(
-  observation: Observation,
-  replacement: Replacement,
-  { ordinal, node }: Claim,
-): Decision | undefined {
-  if (!replacement.volumes.includes(ordinal)) return undefined;
+export function backUpVolume(observation: Observation, replacement: Replacement, claim: Claim): Decision | undefined {
+  if (replacement.source === "Volume" || rowVerdict(observation, claim) !== "Unknown") return undefined;
+  const { ordinal, node } = claim;
   const name = claimName(observation.cluster.name, ordinal);
-  const [reason, operation] = [progressReason(replacement), bootstrapOperation(observation)];
+  const [reason, operation] = [progressReason(replacement), seedingOperation(observation)];
   const message = `backing up ${name} before its data is replaced`;
   const snapshot = volumeSnapshot(replacement, ordinal);
   if (!snapshot) return act({ kind: "BackUpSurvivor", ordinal, purpose: "Replacement" }, reason, message, operation);
@@ -76,16 +75,13 @@ export function progressReason({ cause }: Replacement): ClusterReason {
 
 /** Returns the first ordinal whose volume is dispensable, or may still become so. */
 function overwritableOrdinal(observation: Observation, replacement: Replacement): number {
-  const isUnsaved = ({ ordinal }: Claim): boolean =>
-    (volumeSnapshot(replacement, ordinal)?.state ?? "Pending") !== "Pending" &&
-    lastCopyDoubt(replacement, ordinal) !== undefined;
-  const staying = [
-    ...claimsWithRole(observation, "Kept", "Foreign"),
-    ...claimsWithRole(observation, "Former").filter(isUnsaved),
-  ];
-  let ordinal = 0;
-  while (staying.some((claim) => claim.ordinal === ordinal)) ordinal++;
-  return ordinal;
+  const mayGo = (claim: Claim): boolean => {
+    const role = volumeRole(observation, claim);
+    const isUnread =
+      role === "Former" && (volumeSnapshot(replacement, claim.ordinal)?.state ?? "Pending") === "Pending";
+    return claim.terminating || isUnread || (role !== "Kept" && MAY_GO[rowVerdict(observation, claim)]);
+  };
+  return firstOrdinalWithout(observation.claims.filter((claim) => !mayGo(claim)).map(({ ordinal }) => ordinal));
 }
 
 /**
@@ -94,9 +90,9 @@ function overwritableOrdinal(observation: Observation, replacement: Replacement)
  */
 function awaitFailure(observation: Observation, replacement: Replacement, { ordinal }: Claim): Decision | undefined {
   const snapshot = volumeSnapshot(replacement, ordinal);
-  if (snapshot?.state !== "Failed" || !canRollBack(observation)) return undefined;
+  if (snapshot?.state !== "Failed" || !canRollBack(replacement)) return undefined;
   const failure = `EtcdBackup ${snapshot.name} failed: ${snapshot.message}`;
-  const operation = bootstrapOperation(observation);
+  const operation = seedingOperation(observation);
   if (replacement.cause === "Restore")
     return wait("RestoringVolume", `the restore is about to roll back, because ${failure}`, RETRY_MS.pod, operation);
   const pod = podName(observation.cluster.name, ordinal);
@@ -115,7 +111,7 @@ function chooseSource(observation: Observation, replacement: Replacement, ordina
       : "the snapshot";
     const step = { kind: "ChooseSource", ordinal, ...(snapshot && { backup: snapshot.name }) } as const;
     const message = `restoring ${data} to ${claimName(cluster.name, ordinal)}`;
-    return act(step, progressReason(replacement), message, bootstrapOperation(observation));
+    return act(step, progressReason(replacement), message, seedingOperation(observation));
   };
   if (replacement.cause === "Restore") return choose(undefined);
   const survivor = replacement.snapshots.find(({ isSource }) => isSource)?.ordinal;
@@ -133,5 +129,5 @@ function chooseSource(observation: Observation, replacement: Replacement, ordina
     open.map(({ name }) => name),
   );
   const message = newerDataMessage(open[0], { name: recovery.member, revision: own.revision }, insist);
-  return wait("RecoveryBlocked", message, RETRY_MS.pod, bootstrapOperation(observation));
+  return wait("RecoveryBlocked", message, RETRY_MS.pod, seedingOperation(observation));
 }

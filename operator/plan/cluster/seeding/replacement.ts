@@ -1,32 +1,13 @@
 import type { SnapshotVerdict } from "../../../types/backup/snapshot-verdict.ts";
 import type { HexId } from "../../../types/hex-id.ts";
-import type { SeedingStatus } from "../../../types/cluster/seeding-schema.ts";
+import type { ReplacementRecord } from "../../../types/cluster/seeding-schema.ts";
 
-/** An in-place restore, a recovery or a failover that has begun. It replaces the cluster's data and keeps its name. */
-export interface Replacement {
-  readonly cause: Exclude<SeedingStatus["cause"], "Create">;
+/** A restore in place, a recovery or a failover that has begun: its record, and what is observed of it. */
+export type Replacement = ReplacementRecord & {
   /** Whether the request has ended: its EtcdRestore failed or was deleted, or its recovery no longer applies. */
   readonly isAbandoned: boolean;
-  /** The cluster that a rollback resumes. There is none if an earlier replacement has overwritten its data. */
-  readonly formerClusterId?: HexId;
-  /** The ordinal of the seed, once it is chosen. */
-  readonly ordinal?: number;
-  /** The ordinals whose volumes need a snapshot before their data is replaced. */
-  readonly volumes: readonly number[];
   readonly snapshots: readonly MemberSnapshot[];
-  /** Set if the seed starts on its own data. */
-  readonly promotion?: Promotion;
-}
-
-/** The volumes that a failover in place keeps. */
-export interface Promotion {
-  /** The member that becomes the seed. */
-  readonly ordinal: number;
-  /** The member whose volume stays until a second member has the data. */
-  readonly keptOrdinal?: number;
-  /** The ordinals whose volumes have no write that the seed lacks. */
-  readonly compared: readonly number[];
-}
+};
 
 /** An EtcdRestore that is waiting for the cluster to begin the restore in place. */
 export interface RestoreRequest {

@@ -2,12 +2,12 @@ import { needsManualIntervention } from "../../../types/jobs/job-error-code.ts";
 import { claimName, podName, restoreJobName } from "../../../types/names.ts";
 import { strandedOn } from "../../backup/job-outcome.ts";
 import { RETRY_MS, act, wait, adviseStart } from "../make-decision.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
 import type { Decision } from "../decision.ts";
-import { claimAt, unboundClaimMessage, seedOrdinal } from "../member-pod.ts";
+import { claimAt, unboundClaimMessage } from "../member-pod.ts";
 import { fenceAdvice } from "../node-problem.ts";
 import type { Claim, SeedRestore, Observation } from "../observation.ts";
 import { withProgress } from "../../../types/jobs/job-progress.ts";
+import { seedingOperation, seedOrdinal } from "./seed.ts";
 
 /** The retry delays after a transient failure, and after a failure that a user has to fix. */
 const JOB_RETRY_MS = { transient: 60_000, needsUser: 300_000 } as const;
@@ -25,7 +25,7 @@ export function restoreSeedVolume(observation: Observation, seedRestore: SeedRes
     return waitForRestore(observation, `waiting for ${seedClaimName(observation)} to be deleted before re-creating it`);
   if (!seedRestore.hasStore) {
     const message = `EtcdBackupStore ${seedRestore.store} does not exist in this namespace: create it to start the restore`;
-    return wait("RestoreFailed", message, RETRY_MS.manualFix, bootstrapOperation(observation));
+    return wait("RestoreFailed", message, RETRY_MS.manualFix, seedingOperation(observation));
   }
   if (claim)
     return handleStrandedJob(observation, claim, seedRestore) ?? runRestoreJob(observation, claim, seedRestore);
@@ -37,17 +37,21 @@ export function restoreSeedVolume(observation: Observation, seedRestore: SeedRes
  * Handles a Job whose node has died. Its pod may still write, so no other Job may use its volume. A new cluster starts
  * over on another volume. An in-place restore has the former data there, so it waits for the node to be fenced.
  */
-function handleStrandedJob(observation: Observation, { uid }: Claim, { job }: SeedRestore): Decision | undefined {
+function handleStrandedJob(
+  observation: Observation,
+  { ordinal, uid }: Claim,
+  { job }: SeedRestore,
+): Decision | undefined {
   const node = strandedOn(job);
   if (node === undefined) return undefined;
   const cause = `the pod of the Job ${restoreJobName(observation.cluster.name)} does not stop on the node ${node}`;
-  const bootstrapping = bootstrapOperation(observation);
+  const bootstrapping = seedingOperation(observation);
   if (observation.replacement) {
     const message = `the restore cannot continue, because ${cause}: ${fenceAdvice(node)}`;
     return wait("RestoreBlocked", message, RETRY_MS.pod, bootstrapping);
   }
   const message = `restoring into a new volume, because ${cause}`;
-  return act({ kind: "DeleteClaim", ordinal: 0, uid }, "RestoringVolume", message, bootstrapping);
+  return act({ kind: "DeleteClaim", ordinal, uid }, "RestoringVolume", message, bootstrapping);
 }
 
 function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem }: SeedRestore): Decision {
@@ -59,10 +63,10 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem 
           "RestoreFailed",
           `cannot restore the volume: ${problem}`,
           RETRY_MS.manualFix,
-          bootstrapOperation(observation),
+          seedingOperation(observation),
         );
       const message = `creating a Job to restore the backup to the volume of ${podName(observation.cluster.name, seedOrdinal(observation))}`;
-      return act({ kind: "CreateRestoreJob" }, "RestoringVolume", message, bootstrapOperation(observation));
+      return act({ kind: "CreateRestoreJob" }, "RestoringVolume", message, seedingOperation(observation));
     }
     case "Terminating":
       return waitForRestore(observation, `waiting for the Job ${jobName} to be deleted before re-creating it`);
@@ -81,7 +85,7 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem 
       const revision = result.outcome === "Restored" ? result.revision : undefined;
       const message = `${seedClaimName(observation)} is restored${revision === undefined ? "" : ` at revision ${String(revision)}`}`;
       const step = { kind: "MarkFilled", claimUid: uid, ...(revision !== undefined && { revision }) } as const;
-      return act(step, "RestoringVolume", message, bootstrapOperation(observation));
+      return act(step, "RestoringVolume", message, seedingOperation(observation));
     }
     case "Failed": {
       const retryAtMs =
@@ -89,7 +93,7 @@ function runRestoreJob(observation: Observation, { uid }: Claim, { job, problem 
       if (job.isTerminal && observation.nowMs >= retryAtMs)
         return deleteJob(observation, `retrying the failed Job ${jobName}: ${job.message}`);
       const message = `cannot restore the volume: ${job.message}; retrying every few minutes`;
-      return wait("RestoreFailed", message, RETRY_MS.manualFix, bootstrapOperation(observation));
+      return wait("RestoreFailed", message, RETRY_MS.manualFix, seedingOperation(observation));
     }
   }
 }
@@ -105,11 +109,11 @@ export function removeFinishedJob(observation: Observation, { job }: SeedRestore
 
 function createClaim(observation: Observation): Decision {
   const message = `creating ${seedClaimName(observation)} to restore the backup into`;
-  return act({ kind: "CreateSeedClaim" }, "RestoringVolume", message, bootstrapOperation(observation));
+  return act({ kind: "CreateSeedClaim" }, "RestoringVolume", message, seedingOperation(observation));
 }
 
 function deleteJob(observation: Observation, message: string): Decision {
-  return act({ kind: "DeleteRestoreJob" }, "RestoringVolume", message, bootstrapOperation(observation));
+  return act({ kind: "DeleteRestoreJob" }, "RestoringVolume", message, seedingOperation(observation));
 }
 
 /** Keeps a new cluster from being restored beside the volumes of an earlier one. */
@@ -122,7 +126,7 @@ export function blockOnForeignClaims(observation: Observation): Decision | undef
 }
 
 function waitForRestore(observation: Observation, message: string): Decision {
-  return wait("RestoringVolume", message, RETRY_MS.pod, bootstrapOperation(observation));
+  return wait("RestoringVolume", message, RETRY_MS.pod, seedingOperation(observation));
 }
 
 function seedClaimName(observation: Observation): string {

@@ -2,36 +2,64 @@ import { containsLog } from "../../../types/backup/snapshot-position.ts";
 import type { Decision } from "../decision.ts";
 import type { MemberSnapshot, Replacement } from "./replacement.ts";
 import type { Observation } from "../observation.ts";
-import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { RETRY_MS, act, isPassive, wait } from "../make-decision.ts";
 import { backUpVolume, progressReason, takeFormerClaim } from "./preserve-volumes.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { claimName } from "../../../types/names.ts";
-import { claimsWithRole, volumeRole } from "../storage/volume-role.ts";
+import { changeMembership } from "../membership/change-membership.ts";
+import { keptCopies } from "../storage/kept-copies.ts";
+import { claimsWithRole, firstFormerOrdinal, volumeRole } from "../storage/volume-role.ts";
 import { hasQuorum } from "../quorum.ts";
-import { newestFirst } from "./member-snapshots.ts";
-import { podAt } from "../member-pod.ts";
+import { newestFirst } from "./replaced-volumes.ts";
+import { podAt, unhealthyPodMessage } from "../member-pod.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
+import { seedingOperation, seedOrdinal } from "./seed.ts";
 
 /**
  * Backs up and deletes the former volumes while the seed serves, and then ends the replacement. `unlessLastCopy` keeps each
- * volume that has no snapshot, and all of them if the seed has lost its own.
+ * volume that has no snapshot. While the operator waits, members join at the ordinals that are already free.
  */
 export function retireVolumes(observation: Observation, replacement: Replacement): Decision {
-  const { cluster } = observation;
-  const [reason, operation] = [progressReason(replacement), bootstrapOperation(observation)];
-  const taking = takeFormerClaim(observation);
-  if (taking) return taking;
+  const [claim] = claimsWithRole(observation, "Former");
+  const retiring =
+    takeFormerClaim(observation) ??
+    unlessBackingOff(observation, claim && backUpVolume(observation, replacement, claim)) ??
+    finish(observation, replacement, "the new data serves");
+  const joining = isPassive(retiring) ? addMembers(observation) : undefined;
+  if (joining && !isPassive(joining)) return joining;
+  // The operation of a join records which pod has the learner's permit.
+  const { operation } = joining ?? observation.recorded;
+  return {
+    ...retiring,
+    ...(joining && { step: joining.step }),
+    ...(operation && operation.type !== "Bootstrap" && { operation }),
+  };
+}
+
+/**
+ * Ends a replacement whose new data has stopped serving, so that the rules for an outage apply. `unlessLastCopy` keeps the
+ * former volumes. A cluster without an ID has no such rules, and waits for another restore.
+ */
+export function endAfterLoss(observation: Observation, replacement: Replacement): Decision {
+  const { cause, isAbandoned } = replacement;
+  const loss = `the new data has stopped serving (${unhealthyPodMessage(observation, seedOrdinal(observation))})`;
+  // The EtcdRestore reads its failure from the record.
+  if (observation.recorded.clusterId !== undefined && (cause !== "Restore" || isAbandoned))
+    return takeFormerClaim(observation) ?? finish(observation, replacement, loss);
+  const source = replacement.snapshots.find(({ isSource }) => isSource)?.name;
+  const advice = `restore ${source === undefined ? "a backup" : `EtcdBackup ${source}`} in place`;
+  return wait("RestoreFailed", `${loss}: ${advice}`, RETRY_MS.pod, seedingOperation(observation));
+}
+
+function finish(observation: Observation, replacement: Replacement, result: string): Decision {
+  const [reason, operation] = [progressReason(replacement), seedingOperation(observation)];
   const [claim] = claimsWithRole(observation, "Former");
   if (claim) {
-    const { ordinal, uid } = claim;
-    const message = `deleting ${claimName(cluster.name, ordinal)}, whose data is replaced`;
-    const backingUp = unlessBackingOff(observation, backUpVolume(observation, replacement, claim));
-    return backingUp ?? act({ kind: "DeleteClaim", ordinal, uid }, reason, message, operation);
+    const message = `deleting ${claimName(observation.cluster.name, claim.ordinal)}, whose data is replaced`;
+    return act({ kind: "DeleteClaim", ordinal: claim.ordinal, uid: claim.uid }, reason, message, operation);
   }
   const snapshots = newestFirst(replacement.snapshots);
   const [newest] = snapshots;
   const replaced = newest && { replaced: { backup: newest.name, revision: newest.revision } };
-  const result = hasQuorum(observation) ? "the new data serves" : "the promoted member has lost its volume";
   return (
     awaitDeletions(observation, replacement) ??
     (replacement.cause === "Restore" ? dropContainedSnapshot(observation, snapshots) : undefined) ??
@@ -39,14 +67,23 @@ export function retireVolumes(observation: Observation, replacement: Replacement
   );
 }
 
+/** Applies the membership rules as if `spec.replicas` ended below the first former volume. */
+function addMembers(observation: Observation): Decision | undefined {
+  const limit = firstFormerOrdinal(observation);
+  const room = limit - keptCopies(observation).filter(({ ordinal }) => ordinal < limit).length;
+  const cluster = { ...observation.cluster, desired: Math.min(observation.cluster.desired, room) };
+  if (!hasQuorum(observation) || cluster.desired < 2) return undefined;
+  return changeMembership({ ...observation, cluster }, { shrink: "Skip", leave: "Skip" });
+}
+
 /** Waits until no new pod could mount a former volume. A pod keeps its claim until the ordinary repair restarts it. */
 function awaitDeletions(observation: Observation, replacement: Replacement): Decision | undefined {
   const names = observation.claims
     .filter((claim) => volumeRole(observation, claim) === "Former" && !podAt(observation, claim.ordinal))
     .map(({ ordinal }) => claimName(observation.cluster.name, ordinal));
-  if (names.length === 0 || replacement.promotion) return undefined;
+  if (names.length === 0 || replacement.source === "Volume" || !hasQuorum(observation)) return undefined;
   const message = `the cluster is serving the restored data; waiting for the deletion of the old PVCs: ${names.join(", ")}`;
-  return wait(progressReason(replacement), message, RETRY_MS.pod, bootstrapOperation(observation));
+  return wait(progressReason(replacement), message, RETRY_MS.pod, seedingOperation(observation));
 }
 
 /** Deletes a snapshot whose data a newer one has. */
@@ -57,7 +94,7 @@ function dropContainedSnapshot(observation: Observation, snapshots: readonly Mem
   if (!contained) return undefined;
   const message = `deleting EtcdBackup ${contained.name}, because a newer snapshot has its data`;
   const step = { kind: "DeleteBackup", name: contained.name } as const;
-  return unlessBackingOff(observation, act(step, "RestoringVolume", message, bootstrapOperation(observation)));
+  return unlessBackingOff(observation, act(step, "RestoringVolume", message, seedingOperation(observation)));
 }
 
 /** A member's later snapshot has the committed entries of its earlier one, whatever their terms. */

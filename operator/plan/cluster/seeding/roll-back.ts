@@ -4,8 +4,8 @@ import type { Observation, Pod } from "../observation.ts";
 import { RETRY_MS, act, operationFor, wait } from "../make-decision.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
 import type { Replacement } from "./replacement.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
-import { canRollBack, isLeftBehind, revocablePod } from "./seeding.ts";
+import { isLeftBehind } from "../lifecycle/node-obstacles.ts";
+import { revocablePod, seedingOperation } from "./seed.ts";
 
 /** How long a rollback waits for the restore Job to be deleted. That never finishes if the Job's node is dead. */
 const JOB_DELETION_LIMIT_MS = 60_000;
@@ -29,10 +29,10 @@ const ROLLBACKS = {
  * The rollback does not wait for a terminating pod whose node may be dead. If that pod still runs, it is
  * either a former member, or a seed that has no permit and therefore cannot serve.
  */
-export function rollBack(observation: Observation, { cause, snapshots }: Replacement): Decision {
+export function rollBack(observation: Observation, { cause, permit, snapshots }: Replacement): Decision {
   const { seedRestore, pods, statefulSet, cluster } = observation;
   const { reason, message } = ROLLBACKS[cause];
-  const seedPod = canRollBack(observation) ? undefined : revocablePod(observation);
+  const seedPod = permit && revocablePod(observation);
   if (seedPod) return revokePermit(observation, seedPod, reason);
   const resuming = operationFor(observation, "Resume", cluster.name);
   if (seedRestore && seedRestore.job.kind !== "Missing" && seedRestore.job.kind !== "Terminating")
@@ -56,8 +56,8 @@ export function rollBack(observation: Observation, { cause, snapshots }: Replace
  */
 function revokePermit(observation: Observation, { name, uid, terminating }: Pod, reason: ClusterReason): Decision {
   const message = `the request has ended: revoking the permit of ${name}`;
-  const operation = bootstrapOperation(observation);
-  if (uid !== observation.recorded.seed?.podUid) return act({ kind: "ForgetSeed" }, reason, message, operation);
+  const operation = seedingOperation(observation);
+  if (uid !== observation.seeding?.permit?.podUid) return act({ kind: "ForgetSeed" }, reason, message, operation);
   if (terminating) return wait(reason, message, RETRY_MS.pod, operation);
   return act({ kind: "DeletePod", name, uid }, reason, message, operation);
 }

@@ -1,12 +1,12 @@
 import { RETRY_MS, act, wait, adviseStart } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
-import { unhealthyPodMessage, podAt, seedOrdinal, claimAt } from "../member-pod.ts";
+import { unhealthyPodMessage, podAt, claimAt } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { prepareSeed, reportFailingSeed } from "../partner/promote-volume.ts";
-import { bootstrapOperation } from "./bootstrap-operation.ts";
 import { restartOutdated } from "../lifecycle/restart-outdated.ts";
 import type { GrantSeed } from "../step.ts";
 import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
+import { seedingOperation, seedOrdinal } from "./seed.ts";
 
 /**
  * Starts the seed's pod, and gives it a permit, which is the operator's signed permission to start a member on a volume.
@@ -18,8 +18,8 @@ import { REVISION_BUMP } from "../../../types/restore/restored-marker.ts";
  */
 export function startSeed(observation: Observation, mode: GrantSeed["mode"]): Decision {
   const { cluster, statefulSet, replacement } = observation;
-  const bootstrapping = bootstrapOperation(observation);
-  // The pods below the seed's ordinal run too, but none of them joins before the replacement has ended.
+  const bootstrapping = seedingOperation(observation);
+  // The pods below the seed's ordinal run too, and wait.
   const replicas = replacement ? seedOrdinal(observation) + 1 : Math.max(cluster.desired, 1);
   if ((statefulSet?.replicas ?? 0) < replicas) {
     const message = `scaling the StatefulSet to ${String(replicas)} replicas`;
@@ -49,15 +49,15 @@ function blockOnEarlierCluster(observation: Observation): Decision | undefined {
 const USED_VOLUME_STATES: readonly string[] = ["Granted", "Owned", "Lost"];
 
 function permitSeed(observation: Observation, mode: GrantSeed["mode"]): Decision {
-  const { seed } = observation.recorded;
-  const bootstrapping = bootstrapOperation(observation);
+  const { permit } = observation.seeding ?? {};
+  const bootstrapping = seedingOperation(observation);
   const pod = podAt(observation, seedOrdinal(observation));
   const process = pod?.process;
   if (!pod || !process || pod.terminating || process.kind === "Unreachable")
     return reportFailingSeed(observation) ?? waitForSeed(observation);
   if (process.kind === "Waiting" && process.volume !== "Owned")
     return prepareSeed(observation, pod) ?? grantPermitIfSafe(observation, pod, process.volume, mode);
-  if (!seed || seed.started) return waitForSeed(observation);
+  if (!permit || permit.started) return waitForSeed(observation);
   return act({ kind: "LatchSeedStarted" }, "Bootstrapping", `${pod.name} is bootstrapping the cluster`, bootstrapping);
 }
 
@@ -67,7 +67,7 @@ function grantPermitIfSafe(
   volume: "Empty" | "Granted" | "Lost" | "Foreign",
   mode: GrantSeed["mode"],
 ): Decision {
-  const { seed } = observation.recorded;
+  const { permit } = observation.seeding ?? {};
   switch (volume) {
     case "Foreign":
       return adviseStart(
@@ -81,19 +81,19 @@ function grantPermitIfSafe(
       // A process on this volume accepted the permit, possibly in an earlier pod, but never sent a Raft message.
       return grantPermit(observation, pod, mode);
     case "Empty":
-      return seed?.started
+      return permit?.started
         ? reportInterruptedBootstrap(observation, unhealthyPodMessage(observation, seedOrdinal(observation)))
         : grantPermit(observation, pod, mode);
   }
 }
 
 /**
- * Grants the bootstrap permit. If `status.seed` names a different pod UID, that pod is gone and was never observed to
+ * Grants the bootstrap permit. If the recorded one names a different pod UID, that pod is gone and was never observed to
  * start.
  */
 function grantPermit(observation: Observation, pod: Pod, mode: GrantSeed["mode"]): Decision {
-  const { recorded } = observation;
-  const isRetry = recorded.seed !== undefined && recorded.seed.podUid !== pod.uid;
+  const { permit } = observation.seeding ?? {};
+  const isRetry = permit !== undefined && permit.podUid !== pod.uid;
   const { revision: promoted, lackedRevisions = 0 } =
     (pod.process.kind === "Waiting" ? pod.process.promotion : undefined) ?? {};
   const revision = promoted ?? claimAt(observation, pod.ordinal)?.restoredRevision;
@@ -111,12 +111,12 @@ function grantPermit(observation: Observation, pod: Pod, mode: GrantSeed["mode"]
     },
     isRetry ? "BootstrapInterrupted" : "Bootstrapping",
     message,
-    bootstrapOperation(observation),
+    seedingOperation(observation),
   );
 }
 
 function waitForSeed(observation: Observation): Decision {
-  const bootstrapping = bootstrapOperation(observation);
+  const bootstrapping = seedingOperation(observation);
   return wait(
     "Bootstrapping",
     unhealthyPodMessage(observation, seedOrdinal(observation)),

@@ -134,11 +134,11 @@ function isNewVoter(
   { id }: MemberStatus,
   previousMember: MemberStatus | undefined,
 ): boolean {
-  const { operation, seed, voters, members = [] } = previousStatus;
+  const { operation, seeding, lineage, voters, members = [] } = previousStatus;
   if (previousMember?.role !== undefined) return previousMember.id !== id || !isVoter(previousMember);
   const hadMemberList = members.some(({ role }) => role !== undefined);
   const isPromoted = operation?.memberID === id && ["Promote", "FinishReplace"].includes(operation?.phase ?? "");
-  return hadMemberList || isPromoted || (seed !== undefined && voters === undefined);
+  return hadMemberList || isPromoted || ((seeding?.permit ?? lineage) !== undefined && voters === undefined);
 }
 
 function isVoter({ id, role }: MemberStatus): boolean {

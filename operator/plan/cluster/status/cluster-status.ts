@@ -24,7 +24,7 @@ import { keptCondition } from "./kept-condition.ts";
 import { memberPods, oldCopy } from "../storage/kept-copies.ts";
 import { partnerConditions, partnerStatus } from "../partner/partner-status.ts";
 import { runningProcesses } from "../running-processes.ts";
-import { activeMode } from "../mode.ts";
+import { seedingStatus } from "./seeding-status.ts";
 
 /** The conditions that a cluster has only while they apply to it. */
 const OPTIONAL_CONDITIONS: readonly string[] = [
@@ -48,7 +48,7 @@ export interface StatusOptions {
 /**
  * Computes the status of an EtcdCluster, apart from its settings and risks. The status includes the
  * decision's operation, so that the operation is recorded before the step begins. Fields that earlier steps recorded,
- * such as `clusterID` and `seed`, are carried over unchanged.
+ * such as `clusterID`, are carried over unchanged.
  */
 export function clusterStatus(
   observation: Observation,
@@ -67,7 +67,6 @@ export function clusterStatus(
     authFromStandby: _authFromStandby,
     partner: previousPartner,
     seeding: _seeding,
-    lastFailover: _lastFailover,
     deletedUsers,
     ...preserved
   } = previousStatus;
@@ -80,6 +79,7 @@ export function clusterStatus(
   const volumeSize = smallestClaimSize(observation.claims, ({ capacity }) => capacity);
   const grownSize = autoGrowSize(observation);
   const lostAt = quorumLostAt(observation);
+  const seeding = seedingStatus(observation, decision);
   const partner = partnerStatus(observation, previousPartner, shouldRefreshStats);
   return {
     ...preserved,
@@ -98,8 +98,8 @@ export function clusterStatus(
     ...(previousStatus.takeOver &&
       decision.takeOverPhase && { takeOver: { ...previousStatus.takeOver, phase: decision.takeOverPhase } }),
     ...(partner && { partner }),
-    ...lifecycleStatus(observation, previousStatus),
-    ...(oldCopyUID !== undefined && (oldCopy(observation) || previousStatus.restoring) && { oldCopyUID }),
+    ...(seeding && { seeding }),
+    ...(oldCopyUID !== undefined && (oldCopy(observation) || observation.replacement) && { oldCopyUID }),
     ...(lostAt !== undefined && { quorumLostAt: lostAt }),
     ...(volumeSize !== undefined && { volumeSize }),
     ...(grownSize !== undefined && { autoGrowSize: grownSize }),
@@ -119,18 +119,6 @@ export function clusterStatus(
     ...(backups.lastBackup && { lastBackup: backups.lastBackup }),
     ...(decision.operation && { operation: operationStatus(decision.operation) }),
     conditions: updatedConditions(observation, decision, backups, previousStatus.conditions),
-  };
-}
-
-/** Returns the procedure in progress, and the last failover. One that names this very cluster was canceled. */
-function lifecycleStatus(
-  observation: Observation,
-  { seeding, lastFailover, clusterID }: EtcdClusterStatus,
-): Pick<EtcdClusterStatus, "seeding" | "lastFailover"> {
-  const mode = activeMode(observation);
-  return {
-    ...(mode.kind === "Seeding" && { seeding: { ...seeding, ...mode.seeding } }),
-    ...(lastFailover && lastFailover.formerClusterID !== clusterID && { lastFailover }),
   };
 }
 

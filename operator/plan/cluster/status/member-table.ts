@@ -19,7 +19,7 @@ import { memberProgress } from "../member-progress.ts";
 import type { Member, Observation, Pod } from "../observation.ts";
 import { memberPods } from "../storage/kept-copies.ts";
 import { memberReason } from "./member-reason.ts";
-import { unknownMemberId } from "../storage/volume-deletion.ts";
+import { freedVerdict, unknownMemberId } from "../storage/volume-deletion.ts";
 
 /**
  * Computes `status.members`: one row for each pod and for each member without a pod, sorted by ordinal. If a learner
@@ -71,6 +71,7 @@ function buildRow(
     ...(progress && { progress }),
     ...faultFields(observation, ordinal),
     ...nodeFields(observation, ordinal),
+    ...volumeField(observation, ordinal),
     ...(!healthy && causeFields(observation, ordinal)),
     ...(lastTransitionTime !== undefined && { lastTransitionTime }),
   };
@@ -107,6 +108,12 @@ function nodeFields(observation: Observation, ordinal: number): Pick<MemberStatu
     ...(node && { node: node.name }),
     ...(ofVolume && goneSinceMs !== undefined && { goneNode: { name: ofVolume.name, since: timestamp(goneSinceMs) } }),
   };
+}
+
+function volumeField(observation: Observation, ordinal: number): Pick<MemberStatus, "volume"> {
+  const claim = memberAt(observation, ordinal) ? undefined : claimAt(observation, ordinal);
+  const verdict = claim && freedVerdict(observation, claim);
+  return claim && verdict ? { volume: { uid: claim.uid, verdict } } : {};
 }
 
 function memberAt({ members = [] }: Observation, ordinal: number): Member | undefined {

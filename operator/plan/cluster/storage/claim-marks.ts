@@ -33,6 +33,5 @@ function isDoubtOver(observation: Observation, claim: Claim): boolean {
   if (members.some(({ ordinal }) => ordinal === claim.ordinal)) return true;
   const process = podAt(observation, claim.ordinal)?.process;
   const isRemoved = process?.kind === "Waiting" && process.volume === "Owned" && !process.diverged;
-  // A volume with the prepared data of a replacement is reported as empty too.
   return !replacement && (isRemoved || isEmpty(observation, claim));
 }

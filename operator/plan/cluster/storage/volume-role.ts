@@ -7,7 +7,7 @@ import { podAt } from "../member-pod.ts";
  * - Kept: it may hold the last copy of a write, and stays until a person releases it.
  * - AwaitingAdoption, Foreign: an earlier EtcdCluster left it, and this one adopts it, or leaves it alone.
  * - OldCopy: it has the standby's data after a failover, until a second member has that data.
- * - Former: it has data that is being replaced.
+ * - Former: it has a row in the replacement that is in progress.
  * - Member: it has a member's data, or nothing shows that it is Empty.
  */
 export type VolumeRole = "Seed" | "Kept" | "AwaitingAdoption" | "Foreign" | "OldCopy" | "Empty" | "Former" | "Member";
@@ -20,10 +20,9 @@ export function volumeRole(observation: Observation, claim: Claim): VolumeRole {
   const hasMember = members.some((member) => member.ordinal === ordinal);
   if (isKept && !hasMember) return "Kept";
   if (!isOwned) return isAdoptionTarget(observation, claim) ? "AwaitingAdoption" : "Foreign";
-  const isOldCopy = replacement ? ordinal === replacement.promotion?.keptOrdinal : uid === recorded.oldCopyUid;
-  if (isOldCopy && !hasMember) return "OldCopy";
+  if (uid === (replacement ? replacement.oldCopyUID : recorded.oldCopyUid) && !hasMember) return "OldCopy";
   if (isEmpty(observation, claim)) return "Empty";
-  return replacement ? "Former" : "Member";
+  return !hasMember && replacement?.volumes.some((row) => row.uid === uid) ? "Former" : "Member";
 }
 
 /** Lists the claims that have one of these roles, and are not being deleted. */
@@ -31,18 +30,20 @@ export function claimsWithRole(observation: Observation, ...roles: readonly Volu
   return observation.claims.filter((claim) => !claim.terminating && roles.includes(volumeRole(observation, claim)));
 }
 
-/** Lists the claims with data that a new replacement would delete or overwrite. */
-export function replaceableClaims(observation: Observation): readonly Claim[] {
-  return claimsWithRole(observation, "Member", "AwaitingAdoption", "OldCopy", "Seed", "Former");
+/** Returns the first ordinal at which a new pod would mount a former volume. */
+export function firstFormerOrdinal(observation: Observation): number {
+  return observation.claims.find((claim) => volumeRole(observation, claim) === "Former")?.ordinal ?? Infinity;
 }
 
 /**
  * Checks whether a claim is known to hold no data. A volume that has lost only its log still has a database. A kept claim
- * once had data, so it is pending only if it was created again for that volume.
+ * once had data, so it is pending only if it was created again for that volume. The seed of a replacement also reports
+ * its volume as empty while the new data lies beside the old, and it may outlive a rollback.
  */
 export function isEmpty(observation: Observation, { ordinal, unbound, isKept }: Claim): boolean {
-  const process = podAt(observation, ordinal)?.process;
-  if (process?.kind === "Waiting" && process.volume === "Empty") return true;
+  const { process, isForFormerData } = podAt(observation, ordinal) ?? {};
+  const mayBePrepared = isForFormerData === true || ordinal === observation.replacement?.ordinal;
+  if (process?.kind === "Waiting" && process.volume === "Empty" && !mayBePrepared) return true;
   return unbound?.phase === "Pending" && !unbound.hasSource && !isKept;
 }
 

@@ -1,6 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
+import { observedClaim } from "../../../../operator/controllers/cluster/cluster-objects.ts";
+import { convertStatus } from "../../../../operator/plan/cluster/status/convert-status.ts";
 import { committedStatus } from "../../../../operator/plan/cluster/seeding/seeding-records.ts";
 import { readRecord } from "../../../../operator/resources/storage/claim-record.ts";
 import { effectiveSettings } from "../../../../operator/types/cluster/effective-settings.ts";
@@ -44,11 +46,17 @@ export const seeding: SampleKind = {
       expect(readRecord(claims).settings).toMatchObject({ retention: "1h", hasRequests: true });
     }
     const [{ until }] = lineage.ancestors;
-    const resumed = committedStatus(
-      stages.Prepare.cluster.status,
-      stages.Done.cluster.status.clusterID,
-      Date.parse(until),
-    );
+    const { cluster, claims } = stages.Prepare;
+    const observed = claims.map((claim, ordinal) => observedClaim(ordinal, claim, cluster));
+    const status = convertStatus(cluster, observed) ?? cluster.status;
+    expect(schemaViolations(`${cluster.apiVersion}/etcdclusters`, { ...cluster, status })).toEqual([]);
+    expect(status.seeding).toMatchObject({
+      ordinal: 0,
+      wayBack: { clusterID: stages.Done.cluster.status.lineage.parent.clusterID },
+      snapshot: { storeRef: { name: "s" } },
+      volumes: claims.map(({ metadata }) => ({ uid: metadata.uid })),
+    });
+    const resumed = committedStatus(status, stages.Done.cluster.status.clusterID, Date.parse(until));
     expect(resumed.lineage).toMatchObject(lineage);
   },
 };

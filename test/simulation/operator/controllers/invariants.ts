@@ -31,7 +31,7 @@ export function checkMembershipInvariants({
       spec.replicas === 0 ||
       isTrue(status?.conditions, "Hibernated") ||
       metadata.deletionTimestamp !== undefined ||
-      status?.restoring !== undefined ||
+      status?.seeding?.request !== undefined ||
       // Adopted members start in any order.
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");

@@ -89,5 +89,5 @@ test("an in-place restore runs again once the node is fenced", async () => {
   await simulation.settle();
   simulation.objects.patch("pods", strandedPod().metadata.name, { metadata: { finalizers: [] } });
   await simulation.runUntil("it is restored", isRestored);
-  expect(status("clusters", "x").restoring).toBeUndefined();
+  expect(status("clusters", "x").seeding).toBeUndefined();
 });

@@ -11,7 +11,12 @@ vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async
     ...others,
     /** Records the seed, which is the first member of a new cluster, as started as soon as it is chosen. */
     recordStatus: (...[context, update]: Parameters<typeof realRecordStatus>) =>
-      recordStatus(context, update.seed ? { ...update, seed: { ...update.seed, started: true } } : update),
+      recordStatus(
+        context,
+        update.seeding?.permit
+          ? { ...update, seeding: { ...update.seeding, permit: { ...update.seeding.permit, started: true } } }
+          : update,
+      ),
   };
 });
 vi.mock("../../../../operator/resources/backup/requested-backup.ts", async (original) => {

@@ -82,7 +82,7 @@ test.each(["EtcdBackup", "Job"])(
       "the status reports the problem",
       () => condition("Ready")?.message.includes(timeout.message) === true,
     );
-    expect(clusterStatus().restoring).toBeUndefined();
+    expect(clusterStatus().seeding).toBeUndefined();
     simulation.kube.refuse = () => undefined;
     await recover();
   },

@@ -49,7 +49,7 @@ test.each([
   ["has waited for five minutes", () => simulation.passTime(300_000)],
 ])("if a node dies after the stop began, the cluster resumes without it once the restore %s", async (_name, end) => {
   simulation.beforeReconcile = () => {
-    if (!status().restoring) return;
+    if (!status().seeding) return;
     simulation.beforeReconcile = undefined;
     loseNode();
   };

@@ -30,7 +30,11 @@ test.each([
   ["a list that is too long", { members: Array.from({ length: 33 }, (_, index) => member(`x-${index}`)) }, "32"],
   ["a text that is too long", { leader: "x".repeat(4097) }, "4096"],
   ["an unknown value", { members: [{ ...member("x-0"), phase: "Lost" }] }, "allowed values"],
-  ["a missing field", { seed: { podUid: "u", started: true } }, "grantedAt"],
+  [
+    "a missing field",
+    { seeding: { cause: "Create", source: "Empty", phase: "Permit", permit: { podUid: "u", started: true } } },
+    "grantedAt",
+  ],
   ["an unknown field", { leaders: "x-0" }, "leaders"],
   ["a fraction", { highestRevision: 1.5 }, "integer"],
   ["a number beyond its format", { replicas: 2 ** 31 }, "int32"],

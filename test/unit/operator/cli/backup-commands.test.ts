@@ -198,8 +198,8 @@ test.each([
 test("revisions do not decrease when the first member's disk is lost and the backup predates an earlier restore", async () => {
   const [fetched, data] = [tempFolder(), tempFolder()];
   writeFileSync(join(fetched, "old.db"), goldenSnapshot);
-  const restoring = { restoreUID: "r", storeRef: { name: "s" }, key: "old.db", startedAt: "" };
-  const restored = { ...etcdCluster(), status: { restoring, highestRevision: 1_000_000_500 } };
+  const seeding = { request: { id: "r" }, snapshot: { storeRef: { name: "s" }, key: "old.db" } };
+  const restored = { ...etcdCluster(), status: { seeding, highestRevision: 1_000_000_500 } };
   const used = usedRevisions(restored, "old.db", { clusters: [restored], backups: [], schedules: [], restores: [] });
   const job = restoreJob(restored, { store: etcdBackupStore(BUCKET), key: "old.db", used }, PLATFORM);
   const { command = [], env = [] } = job.spec.template.spec.containers[0] ?? {};

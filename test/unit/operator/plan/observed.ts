@@ -16,6 +16,8 @@ export const NOW_MS = Date.parse("2026-01-02T03:04:05Z");
  * applied.
  */
 export function observed(size: number, { cluster, ...overrides }: ObservationOverrides = {}): Observation {
+  const permit = overrides.seeding?.permit;
+  const replacement = overrides.replacement && { ...overrides.replacement, ...(permit && { permit }) };
   const ordinals = Array.from({ length: size }, (_, ordinal) => ordinal);
   return {
     nowMs: NOW_MS,
@@ -37,6 +39,7 @@ export function observed(size: number, { cluster, ...overrides }: ObservationOve
     objects: [],
     refusals: [],
     ...overrides,
+    ...(replacement && { replacement, seeding: replacement }),
   };
 }
 
@@ -100,19 +103,49 @@ export function claim(ordinal: number, overrides: Partial<Claim> = {}): Claim {
   return { ordinal, uid: `c${ordinal}`, terminating: false, isOwned: true, ...overrides };
 }
 
+/** Returns the part of an observation that says that the seed has a permit. */
+export function permitted(permit) {
+  return { recorded: {}, seeding: { cause: "Create", source: "Empty", phase: "Permit", permit } };
+}
+
+/** Returns a replacement's rows for the claims from ordinal 0 on. */
+export function rows(...verdicts) {
+  return verdicts.map((verdict, ordinal) => ({ ordinal, uid: `c${ordinal}`, verdict }));
+}
+
 /** Returns the part of an observation that says that a restore in place has begun, and has chosen its volume. */
 export function replacing(fields = {}) {
   return {
     replacement: {
       cause: "Restore",
+      source: "Snapshot",
+      phase: "Stop",
+      request: { id: "r", startedAt: new Date(NOW_MS).toISOString() },
       isAbandoned: false,
-      formerClusterId: "c1",
-      ordinal: fields.promotion?.ordinal ?? 0,
-      volumes: [],
+      wayBack: { clusterID: "c1" },
+      ordinal: 0,
+      volumes: rows("Released", "Released", "Released"),
       snapshots: [],
       ...fields,
     },
   };
+}
+
+/** Returns that part for a promotion on a volume. `compared` and `kept` are ordinals. */
+export function promoting({ compared = [], kept, ...fields } = {}) {
+  const volumes = rows(...[0, 1, 2].map((ordinal) => (compared.includes(ordinal) ? "Compared" : "Unknown")));
+  return replacing({
+    cause: "Failover",
+    source: "Volume",
+    volumes,
+    ...(kept !== undefined && { oldCopyUID: `c${kept}` }),
+    ...fields,
+  });
+}
+
+/** Lists the ordinals that a step which begins a replacement gives this verdict. */
+export function withVerdict({ volumes }, expected) {
+  return volumes.filter(({ verdict }) => verdict === expected).map(({ ordinal }) => ordinal);
 }
 
 /** Returns the part of an observation that says that a restore in place is requested, by default without a snapshot. */

@@ -3,7 +3,18 @@ import type { Observation } from "../../../../operator/plan/cluster/observation.
 import type { Operation } from "../../../../operator/plan/cluster/operation.ts";
 import { plan } from "../../../../operator/plan/plan.ts";
 import { describeDecision } from "../../../simulation/operator/plan-runner.ts";
-import { NOW_MS, claim, learnerAt, observed, pod, running, unreachable, voter, waiting } from "./observed.ts";
+import {
+  permitted,
+  NOW_MS,
+  claim,
+  learnerAt,
+  observed,
+  pod,
+  running,
+  unreachable,
+  voter,
+  waiting,
+} from "./observed.ts";
 
 type Row = readonly [situation: string, observation: Observation, step: string, message?: string | RegExp];
 
@@ -172,7 +183,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "grants the permit again to the same pod if its volume is still empty",
         observed(1, {
-          recorded: { seed: { podUid: "p0", started: false } },
+          ...permitted({ podUid: "p0", started: false }),
           members: undefined,
           pods: [waiting(0, "Empty")],
         }),
@@ -181,7 +192,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "continues with a volume whose permit was granted to an earlier pod",
         observed(1, {
-          recorded: { seed: { podUid: "old", started: false } },
+          ...permitted({ podUid: "old", started: false }),
           members: undefined,
           pods: [waiting(0, "Granted")],
         }),
@@ -190,7 +201,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "records that the seed is starting",
         observed(1, {
-          recorded: { seed: { podUid: "p0", started: false } },
+          ...permitted({ podUid: "p0", started: false }),
           members: undefined,
           pods: [pod(0, { process: { kind: "Starting" } })],
         }),
@@ -199,7 +210,7 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       [
         "does not bootstrap an empty pod after an earlier seed has started",
         observed(1, {
-          recorded: { seed: { podUid: "old", started: true } },
+          ...permitted({ podUid: "old", started: true }),
           members: undefined,
           pods: [waiting(0, "Empty")],
         }),
@@ -527,8 +538,17 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
         "Wait ForeignVolume",
       ],
       [
-        "replaces the volume of a running pod that is not a member and has not responded for 10 minutes",
+        "keeps the volume of a pod that has not responded for 10 minutes, if nothing is known of it",
         observed(3, {
+          members: [voter(0), voter(1)],
+          pods: [pod(0), pod(1), unreachable(2, { unresponsiveSinceMs: NOW_MS - 10 * MINUTE_MS })],
+        }),
+        "MarkClaim 2",
+      ],
+      [
+        "replaces the volume of a running pod whose member has left, and that has not responded for 10 minutes",
+        observed(3, {
+          recorded: { clusterId: "c1", members: [{ name: "x-2", id: "m2" }] },
           members: [voter(0), voter(1)],
           pods: [pod(0), pod(1), unreachable(2, { unresponsiveSinceMs: NOW_MS - 10 * MINUTE_MS })],
         }),
@@ -560,8 +580,13 @@ const RULES: readonly (readonly [rule: string, rows: readonly Row[]])[] = [
       ],
       [
         "deletes a claim beyond the desired size",
-        observed(3, { claims: [claim(0), claim(1), claim(2), claim(3), claim(10)] }),
+        observed(3, { claims: [claim(0), claim(1), claim(2), claim(3), claim(10, { unbound: { phase: "Pending" } })] }),
         "DeleteClaim 10",
+      ],
+      [
+        "keeps a claim beyond the desired size if nothing is known of it",
+        observed(3, { claims: [claim(0), claim(1), claim(2), claim(3)] }),
+        "MarkClaim 3",
       ],
       [
         "keeps a claim beyond the desired size if it is from an earlier cluster with the same name",

@@ -615,8 +615,7 @@ describe("recover", () => {
     objects.setStatus("clusters", "x", {
       clusterID: null,
       quorumLostAt: request.quorumLostAt,
-      restoring: { recoveryID: "r", formerClusterID: "c1" },
-      seeding: { cause: "Recovery", source: "Snapshot", phase: "Preserve" },
+      seeding: { cause: "Recovery", source: "Snapshot", phase: "Preserve", wayBack: { clusterID: "c1" } },
       conditions: [{ type: "Ready", status: "False", reason: "RecoveryBlocked", message: "x-2 has newer data" }],
     });
   }
@@ -638,7 +637,7 @@ describe("recover", () => {
     expect((await run("recover x -y --member x-1")).stderr).toMatch(/error: RecoveryBlocked.*--instead-of/);
   });
 
-  const recovered = { clusterID: "c2", restoring: null, seeding: null, quorumLostAt: null, conditions: [READY] };
+  const recovered = { clusterID: "c2", seeding: null, quorumLostAt: null, conditions: [READY] };
 
   test("says where the cluster continues, and how the replaced data returns", async () => {
     blockAfterStop();

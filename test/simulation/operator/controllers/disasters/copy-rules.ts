@@ -43,7 +43,7 @@ export class CopyRules {
   deadEnd(name) {
     const cluster = this.#moves.cluster(name);
     if (!this.#isUndisturbed(name) || SITES.some((site) => this.#moves.primaryOf(site))) return undefined;
-    if (cluster.status.restoring?.storeRef) return undefined;
+    if (cluster.status.seeding?.snapshot) return undefined;
     const disks = this.#moves.disks(name).filter(({ history = [] }) => history.length > 0);
     const isEarlier = ({ incarnation }) =>
       incarnation !== incarnationOf(cluster) && incarnation.startsWith(cluster.metadata.uid);
@@ -59,7 +59,7 @@ export class CopyRules {
   /** A restore in place and a recovery through a store replace every volume, and one member has only one. */
   #hasConsent(name) {
     const { spec, status } = this.#moves.cluster(name) ?? {};
-    return status?.restoring?.storeRef !== undefined || spec?.replicas === 1;
+    return status?.seeding?.snapshot !== undefined || spec?.replicas === 1;
   }
 
   #isUndisturbed(name) {

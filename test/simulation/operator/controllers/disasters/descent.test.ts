@@ -33,7 +33,7 @@ test.each([false, true])(
     course.simulation.members.onPermit = () => {
       throw new Error("connection reset");
     };
-    await course.play("recover", ["y", hasStore], undefined, () => status().seed && status().restoring);
+    await course.play("recover", ["y", hasStore], undefined, () => status().seeding?.permit);
     expect(status().seeding).toMatchObject({ cause: "Failover" });
     await play(["toggleLink"]);
     expect(status()).toMatchObject({ clusterID: formerClusterID, partner: { role: "Standby" } });

@@ -114,7 +114,7 @@ export class DisasterRules {
       primaries.length === 2 &&
       this.#moves.visiblePrimary(otherSite(name)) &&
       this.#moves.visiblePrimary(name) &&
-      !status.restoring
+      !status.seeding
     )
       if (inSync?.reason !== "TwoPrimaries") return `${name} reports two primaries as ${inSync?.reason}`;
     const isApart = (disk) => primaries.some(({ history }) => !includesHistory(history, disk.history));

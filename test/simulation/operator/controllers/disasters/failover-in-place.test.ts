@@ -45,8 +45,8 @@ test("ordinal 2 is promoted on its volume, and one old copy stays beside the sec
   simulation.members.faults.isSlow = true;
   request("y-2");
   await simulation.runUntil("it has two members", () => {
-    const { voters, restoring, partner } = simulation.cluster("y").status;
-    return voters === 2 && !restoring && partner.role === "Primary";
+    const { voters, seeding, partner } = simulation.cluster("y").status;
+    return voters === 2 && !seeding && partner.role === "Primary";
   });
   expect([claimUid("y-1"), claimUid("y-2"), condition("Ready").reason]).toEqual([kept, promoted, "VerifyingData"]);
   expect(claimUid("y-0")).not.toBe(first);

@@ -187,6 +187,6 @@ export class LoginCourse {
   }
 
   get #isPrimary() {
-    return this.#status.partner?.role === "Primary" && !this.#status.restoring;
+    return this.#status.partner?.role === "Primary" && !this.#status.seeding;
   }
 }

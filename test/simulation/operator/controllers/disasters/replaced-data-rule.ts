@@ -48,8 +48,8 @@ export class ReplacedDataRule {
   /** Once the procedure has ended, one backup brings back every write that it has replaced. */
   #checkNamedBackup(site) {
     const seed = this.#lastSeed(site);
-    const { life, restoring, replacedData } = this.#moves.cluster(site)?.status ?? {};
-    if (life !== seed.incarnation || restoring || this.#named.has(seed)) return;
+    const { life, seeding, replacedData } = this.#moves.cluster(site)?.status ?? {};
+    if (life !== seed.incarnation || seeding || this.#named.has(seed)) return;
     this.#named.add(seed);
     const { key } = (replacedData && this.#simulation.objects.find("backups", replacedData.backup)?.status) ?? {};
     const { history = [] } = this.#snapshots.get(key) ?? {};

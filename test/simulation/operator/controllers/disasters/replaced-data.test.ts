@@ -128,6 +128,8 @@ test.each([
   expect([moves.condition("x", "Progressing").reason, served()]).toEqual(["RecoveryBlocked", undefined]);
   if (move[0] !== "insist") moves.repairStores();
   await play(move);
+  // Each of the two stopped members needs its own consent.
+  if (move[0] === "insist") await play(move);
   expect([served(), holders(2) > 0]).toEqual([history, true]);
 });
 
@@ -135,7 +137,7 @@ test("a blocked recovery that is changed is not blocked again while its members 
   await leaveLaggingMember();
   await play(["recoverFrom", "Oldest", "s"]);
   const reasons = new Set();
-  const record = () => void (status().restoring || reasons.add(moves.condition("x", "Progressing").reason));
+  const record = () => void (status().seeding || reasons.add(moves.condition("x", "Progressing").reason));
   await course.play("relent", ["x"], undefined, record);
   expect([served(), reasons.has("Resuming"), reasons.has("RecoveryBlocked")]).toEqual([[1, 2], true, false]);
 });

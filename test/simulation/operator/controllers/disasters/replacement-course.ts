@@ -65,7 +65,7 @@ export class ReplacementCourse extends DisasterCourse {
   /** Repairs what can be repaired, and follows the status until the cluster serves. `choice` decides on newer data. */
   async revive(choice = "relent") {
     const { site, moves } = this;
-    const isDone = () => moves.primaryOf(site) && !moves.cluster(site).status.restoring;
+    const isDone = () => moves.primaryOf(site) && !moves.cluster(site).status.seeding;
     await this.play(choice, [site]);
     await this.play("repairStores");
     await this.play("startPods", [site]);

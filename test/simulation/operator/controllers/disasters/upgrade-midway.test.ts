@@ -4,7 +4,7 @@ import { etcdCluster, etcdRestore, PLAIN } from "../../../../support/operator/op
 import { isClusterHealthy } from "../scenarios.ts";
 import { Simulation } from "../simulation.ts";
 import { DisasterCourse } from "./disaster-course.ts";
-import { storeAsLastRelease } from "./last-release.ts";
+import { EARLIER_FORMATS } from "./earlier-formats.ts";
 import { ReplacementCourse } from "./replacement-course.ts";
 
 const SPEC = { replicas: 2, storage: { size: "1Gi" }, ...PLAIN };
@@ -56,34 +56,36 @@ const PROCEDURES = [
   })),
 ];
 
-test.each(PROCEDURES)("an upgrade from b60c2525 finishes $name at every step", async (procedure) => {
+test.each(PROCEDURES)("an upgrade from each earlier format finishes $name at every step", async (procedure) => {
   const rounds = await run(procedure, Infinity);
   expect(rounds.length).toBeGreaterThan(2);
-  for (const round of rounds)
-    await run(procedure, round).catch((error) => {
-      throw new Error(`after an upgrade in round ${round}`, { cause: error });
-    });
+  for (const [commit, storeAsEarlier] of Object.entries(EARLIER_FORMATS))
+    for (const round of rounds)
+      await run(procedure, round, storeAsEarlier).catch((error) => {
+        throw new Error(`after an upgrade from ${commit} in round ${round}`, { cause: error });
+      });
 });
 
 /** Runs a procedure, with an upgrade before the given round. Returns the rounds that begin with a new stored state. */
-async function run({ begin, site = "x", history, isFailover = false }, upgradeRound) {
+async function run({ begin, site = "x", history, isFailover = false }, upgradeRound, storeAsEarlier) {
   const simulation = await begin();
   const { objects, members } = simulation;
   const status = () => objects.find("clusters", site)?.status ?? {};
   const rounds = new Map();
   const { clusterID: formerClusterID } = status();
-  const isOver = () => ![undefined, formerClusterID].includes(status().clusterID) && !status().restoring;
+  const isOver = () =>
+    ![undefined, formerClusterID].includes(status().clusterID) && !status().restoring && !status().seeding;
   try {
     for (let round = 0; round < upgradeRound && !isOver(); round++) {
       if (round > 200) throw new Error(`the procedure does not end: ${JSON.stringify(status())}`);
       await simulation.runRound();
       if (!rounds.has(storedState(objects, site))) rounds.set(storedState(objects, site), round + 1);
     }
-    if (upgradeRound !== Infinity) storeAsLastRelease(simulation, site);
+    storeAsEarlier?.(simulation, site);
     await simulation.upgrade(simulation.platform.image);
     await simulation.runUntil(`${site} is healthy`, () => isOver() && isClusterHealthy(simulation, site));
     expect(members.allRafts.find(({ clusterId }) => clusterId === status().clusterID).history).toEqual(history);
-    expect([status().seeding, objects.find("jobs", `${site}-archive`)]).toEqual([undefined, undefined]);
+    expect([status().seed, objects.find("jobs", `${site}-archive`)]).toEqual([undefined, undefined]);
     expect(status().lastFailover?.formerClusterID).toBe(isFailover ? formerClusterID : undefined);
     expect(objects.list("restores").filter((restore) => restore.status.phase !== "Completed")).toEqual([]);
     return [...rounds.values()];
@@ -94,7 +96,7 @@ async function run({ begin, site = "x", history, isFailover = false }, upgradeRo
 
 /** Summarizes what a procedure has stored, which is all that an upgraded operator has to go on. */
 function storedState(objects, site) {
-  const { restoring, seed, clusterID, seeding } = objects.find("clusters", site)?.status ?? {};
+  const { clusterID, seeding } = objects.find("clusters", site)?.status ?? {};
   const states = ["jobs", "backups", "restores", "claims"].flatMap((kind) =>
     objects
       .list(kind)
@@ -106,5 +108,12 @@ function storedState(objects, site) {
       ]),
   );
   const { replicas } = objects.find("statefulSets", site)?.spec ?? {};
-  return JSON.stringify([Object.keys(restoring ?? {}), seed?.started, clusterID, seeding?.phase, replicas, states]);
+  return JSON.stringify([
+    Object.keys(seeding ?? {}),
+    seeding?.permit?.started,
+    clusterID,
+    seeding?.phase,
+    replicas,
+    states,
+  ]);
 }

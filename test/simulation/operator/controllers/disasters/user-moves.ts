@@ -20,7 +20,7 @@ export class UserMoves {
     this.#simulation = simulation;
     simulation.members.restoredUsers = ({ cluster, disk }) => {
       const { spec, status } = simulation.cluster(cluster);
-      const { key } = status.restoring ?? spec.bootstrap.restore;
+      const { key } = status.seeding?.snapshot ?? spec.bootstrap.restore;
       const users = copyUsers(disk.isPromoted ? disk.raft.users : (this.#snapshots.get(key) ?? this.#old));
       this.seeds.set(users, { site: cluster, isPromoted: disk.isPromoted === true, backup: copyUsers(users) });
       return users;

@@ -544,7 +544,15 @@ describe("a volume that an earlier EtcdCluster has left", () => {
     [
       "a recovery, which might continue from it",
       REPLACED,
-      { restoring: { restoreUID: "u", life: "l", formerClusterID: "c0de" } },
+      {
+        seeding: {
+          cause: "Restore",
+          source: "Snapshot",
+          phase: "Stop",
+          request: { id: "u", startedAt: "2026-11-01T10:20:30Z" },
+          wayBack: { clusterID: "c0de" },
+        },
+      },
     ],
   ])("is not read by %s", async (_, labels, clusterStatus) => {
     await backUp(labels, clusterStatus);

@@ -25,7 +25,7 @@ function extra(seconds, reason) {
 
 test.each([
   ["a cluster that serves", {}, { clusterID: "c1" }, undefined],
-  ["a cluster that a restore is stopping", {}, { restoring: { formerClusterID: "c0" } }, undefined],
+  ["a cluster that a restore is stopping", {}, { seeding: { request: {}, wayBack: { clusterID: "c0" } } }, undefined],
   ["a new cluster", {}, undefined, "NotFounded"],
   ["a hibernated cluster", {}, { clusterID: "c1", conditions: [{ type: "Hibernated", status: "True" }] }, "Hibernated"],
   ["a suspended schedule", { spec: { suspend: true }, obstacle: PROBLEM }, { clusterID: "c1" }, "Suspended"],
@@ -39,9 +39,9 @@ test("a schedule without a cluster has no obstacle to archiving beside its own",
 });
 
 test("the archive follows the previous cluster until the restored one has an ID", () => {
-  const restoring = { formerClusterID: "c0" };
-  expect(archivedClusterId(cluster({ restoring }))).toBe("c0");
-  expect(archivedClusterId(cluster({ restoring, clusterID: "c1" }))).toBe("c1");
+  const seeding = { wayBack: { clusterID: "c0" } };
+  expect(archivedClusterId(cluster({ seeding }))).toBe("c0");
+  expect(archivedClusterId(cluster({ seeding, clusterID: "c1" }))).toBe("c1");
 });
 
 const base = (seconds, status = {}, metadata = {}) =>

@@ -37,7 +37,11 @@ test("the Job of a volume backup is deleted as soon as it finishes, because its 
 
 test.each([
   ["that is bootstrapped", cluster, "c0de"],
-  ["that a restore has stopped", { ...cluster, status: { restoring: { formerClusterID: "01d" } } }, "01d"],
+  [
+    "that a restore has stopped",
+    { ...cluster, status: { seeding: { request: {}, wayBack: { clusterID: "01d" } } } },
+    "01d",
+  ],
   ["that is not bootstrapped", { ...cluster, status: {} }, "VolumeUnreachable"],
   ["that is gone", undefined, "VolumeUnreachable"],
 ])("a volume is read only if its cluster ID is known: a cluster %s", (_, owner, expected) => {

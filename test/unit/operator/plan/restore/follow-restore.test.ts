@@ -25,7 +25,7 @@ test("a restore retries for an hour from its first failure, across Jobs", () => 
 test.each([
   ["is available with all its members", {}, "Complete"],
   ["has a status for an earlier spec", { observedGeneration: 0 }, "Wait"],
-  ["is still restoring", { restoring: {} }, "Wait"],
+  ["is still restoring", { seeding: {} }, "Wait"],
   ["lacks a voter", { voters: 2 }, "Wait"],
   ["has a pod that is not ready", { readyReplicas: 2 }, "Wait"],
   ["is not available", { conditions: [] }, "Wait"],

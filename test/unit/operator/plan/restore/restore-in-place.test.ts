@@ -28,6 +28,7 @@ function observation(hasQuorum: boolean): RestoreObservation {
     verifyJob: { kind: "Missing" },
     fetch: { kind: "NotBegun" },
     snapshots: [],
+    seedOrdinal: 0,
   };
 }
 
@@ -71,23 +72,39 @@ test("a restore that waits because the new pod would be rejected includes the cl
   });
 });
 
+const BLOCKED = { conditions: [{ type: "Ready", status: "False", reason: "RestoreBlocked", message: "node n" }] };
+
 test.each([
-  ["before the stop", 59, false, "Wait", /because of node n/],
-  ["before the stop", 60, false, "Fail", /node n. Nothing was changed/],
-  ["after the stop", 4, true, "Wait", /because of node n/],
-  ["after the stop", 5, true, "Fail", /node n. EtcdCluster x resumes with its previous data/],
-])("a restore that waits for a node %s has a limit: %i minutes", (_name, minutes, hasBegun, kind, message) => {
-  const base = observation(false);
+  ["a node", 59, {}, BLOCKED, { kind: "Wait" }],
+  ["a node", 60, {}, BLOCKED, { kind: "Fail", reason: "NodeUnavailable", message: "node n. Nothing was changed" }],
+  ["a pause", 59, { paused: true }, {}, { kind: "Wait" }],
+  ["a pause", 60, { paused: true }, {}, { kind: "Fail", reason: "RequestExpired" }],
+  ["a hibernation", 60, { replicas: 0 }, {}, { kind: "Fail", reason: "RequestExpired" }],
+  ["anything else", 24 * 60 - 1, {}, {}, { kind: "Wait" }],
+  ["anything else", 24 * 60, {}, {}, { kind: "Fail", reason: "RequestExpired" }],
+])("a restore that %s keeps from beginning has a limit: %i minutes", (_, minutes, spec, status, step) => {
+  const { restore, cluster, ...base } = observation(false);
   const startedAt = new Date(0).toISOString();
-  const restoreUID = base.restore.metadata.uid;
-  const life = incarnationAfterRestore(base.cluster.metadata.uid, restoreUID);
-  const status = {
-    ...(hasBegun ? { life, restoring: { restoreUID, startedAt, formerClusterID: "c1" } } : { clusterID: "c1" }),
-    conditions: [{ type: "Ready", status: "False", reason: "RestoreBlocked", message: "because of node n" }],
-  };
-  const restore = { ...base.restore, status: { ...base.restore.status, startedAt } };
-  const step = restoreInPlace({ ...base, nowMs: minutes * 60_000, restore, cluster: { ...base.cluster, status } });
-  expect(step).toMatchObject({ kind, message: expect.stringMatching(message) });
+  const metadata = { ...restore.metadata, creationTimestamp: startedAt };
+  expect(
+    restoreInPlace({
+      ...base,
+      nowMs: minutes * 60_000,
+      restore: { ...restore, metadata, status: { ...restore.status, startedAt } },
+      cluster: { ...cluster, spec: { ...cluster.spec, ...spec }, status: { clusterID: "c1", ...status } },
+    }),
+  ).toMatchObject(step);
+});
+
+test.each([
+  [{ wayBack: {} }, "why. EtcdCluster x resumes with its previous data"],
+  [{ wayBack: {}, permit: {} }, "create another EtcdRestore"],
+])("a restore fails as the cluster's record says, with %j", (fields, text) => {
+  const base = observation(false);
+  const life = incarnationAfterRestore(base.cluster.metadata.uid, base.restore.metadata.uid);
+  const status = { life, seeding: { request: {}, failure: { reason: "Any", message: "why" }, ...fields } };
+  const step = restoreInPlace({ ...base, cluster: { ...base.cluster, status } });
+  expect(step).toEqual({ kind: "Fail", reason: "Any", message: expect.stringContaining(text) });
 });
 
 test("the snapshot of a cluster that has been replaced is restored beside a quorum", () => {
@@ -109,23 +126,12 @@ test.each([
   [
     "waits for the backup of a running member",
     { fromVolume: false, state: "Pending" },
-    undefined,
     { kind: "Wait", reason: "SavingData" },
   ],
-  ["fails with that backup", { fromVolume: false, state: "Failed" }, undefined, NOT_SAVED],
-  ["fails with that of the volume that it would overwrite", { state: "Failed" }, {}, NOT_SAVED],
-  ["goes on beside an unreadable volume", { state: "Unreadable" }, {}, { kind: "Wait" }],
-  ["goes on once it has a volume", { state: "Failed" }, { ordinal: 1 }, { kind: "Wait" }],
-  ["goes on if it cannot roll back", { state: "Failed" }, { formerClusterID: undefined }, { kind: "Wait" }],
-])("a restore %s", (_, fields, restoring, step) => {
+  ["fails with that backup", { fromVolume: false, state: "Failed" }, NOT_SAVED],
+])("a restore %s", (_, fields, step) => {
   const base = observation(false);
-  const restoreUID = base.restore.metadata.uid;
-  const status = restoring
-    ? {
-        life: incarnationAfterRestore(base.cluster.metadata.uid, restoreUID),
-        restoring: { restoreUID, formerClusterID: "c1", ...restoring },
-      }
-    : { clusterID: "c1", members: [{ name: "x-0", phase: "Running" }] };
+  const status = { clusterID: "c1", members: [{ name: "x-0", phase: "Running" }] };
   expect(
     restoreInPlace({ ...base, snapshots: [snapshot(0, fields)], cluster: { ...base.cluster, status } }),
   ).toMatchObject(step);

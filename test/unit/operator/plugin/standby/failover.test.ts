@@ -92,13 +92,18 @@ describe("the request of a failover", () => {
 describe("the exit code of failover", () => {
   const noSpace = ["Ready", "Available"].map((type) => condition(type, "False", "NoSpace"));
   const blocked = [condition("Ready", "False", "PartnerIsPrimary")];
-  const restoring = { restoreUID: "u", storeRef: { name: "s" }, key: "k", startedAt: quorumLostAt };
+  const seeding = {
+    cause: "Restore",
+    source: "Snapshot",
+    phase: "Stop",
+    request: { id: "u", startedAt: quorumLostAt },
+  };
   test.each([
     ["the standby is promoted", 0, "west is recovered", () => promote(SERVING, QUOTA_BYTES - 1)],
     ["the link returns", 1, "still the standby", () => west.report({ quorumLostAt: null, conditions: SERVING })],
     ["another outage begins", 1, "was canceled", () => west.report({ quorumLostAt: "2026-01-02T00:00:00Z" })],
     ["the partner appears as a primary", 1, "error: PartnerIsPrimary", () => west.report({ conditions: blocked })],
-    ["a restore overtakes it", 1, "in-place restore", () => west.report({ clusterID: null, restoring })],
+    ["a restore overtakes it", 1, "in-place restore", () => west.report({ clusterID: null, seeding })],
     ["another request rebuilds the cluster", 1, "replaced by another", replace],
     ["the new primary has an alarm", 1, "refuses writes", () => promote(noSpace, 10)],
     ["the next write would raise that alarm", 1, "refuses writes", () => promote(SERVING, QUOTA_BYTES + 1)],

@@ -102,7 +102,7 @@ test.each([
   ["the partner is not available", "is not the serving", () => west.report({ conditions: [] })],
   ["the partner's status outlives its pods", "stale", () => west.objects.delete("pods", "west-0")],
   ["the partner has no leader", "is the leader", () => west.report({ leader: "" })],
-  ["the partner is being rebuilt", "rebuilt", () => west.report({ restoring: { restoreUID: "u" } })],
+  ["the partner is being rebuilt", "rebuilt", () => west.report({ seeding: { request: { id: "u" } } })],
   [
     "the partner's spec has just changed",
     "not seen",

@@ -9,7 +9,7 @@ import { modeOf } from "../../../../../../operator/plan/cluster/mode.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { PlanRunner } from "../../../../../simulation/operator/plan-runner.ts";
 import { adoptionWorld, slotAt } from "../../../../../simulation/operator/world.ts";
-import { NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observed.ts";
+import { permitted, NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observed.ts";
 
 const retainedClaim = (ordinal: number): Claim => claim(ordinal, { isOwned: false, formerUid: "former" });
 
@@ -224,7 +224,7 @@ test("a pod that still runs for the former EtcdCluster does not end the adoption
 test.each([
   ["hold up a new cluster", {}, "Adopting"],
   ["do not hold up a cluster that has run", { recorded: { clusterId: "c1" } }, "Member"],
-  ["do not hold up a bootstrap that has begun", { recorded: { seed: { started: true } } }, "Seeding"],
+  ["do not hold up a bootstrap that has begun", permitted({ started: true }), "Seeding"],
   ["do not hold up a restore that has begun", { seedRestore: { job: { kind: "Running" } } }, "Seeding"],
   ["hold up nothing once they are being deleted", { claims: [{ ...retainedClaim(1), terminating: true }] }, "Seeding"],
 ])("retained claims that the spec does not adopt %s", (_, overrides, mode) => {

@@ -102,7 +102,10 @@ test.each([
   ["is stuck, and has the volume that a failover promotes", STUCK, { ordinal: 2 }, 1],
   ["is stuck, and a failover promotes another volume", STUCK, { ordinal: 0 }, 0],
 ])("a replacement of the data counts the obstacles from a pod that %s", (_name, fields, promotion, count) => {
-  const observation = observed(3, { ...replacing({ promotion }), ...withLast(fields) });
+  const observation = observed(3, {
+    ...replacing(promotion && { source: "Volume", ...promotion }),
+    ...withLast(fields),
+  });
   expect(obstaclesAfterStop(observation)).toHaveLength(count);
 });
 

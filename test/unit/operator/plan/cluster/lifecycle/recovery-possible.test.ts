@@ -166,7 +166,8 @@ test.each([
     members: undefined,
     pods: [],
     partner: partner("Primary", partnerPods),
-    recorded: { clusterId: "c1", quorumLostAt: LOST_AT, seed: { started } },
+    recorded: { clusterId: "c1", quorumLostAt: LOST_AT },
+    seeding: { permit: { started } },
     recovery: { member: "x-0", isCurrent: true, snapshots: [] },
     ...replacing({ cause: "Recovery" }),
   });

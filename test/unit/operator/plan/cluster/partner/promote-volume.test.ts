@@ -3,7 +3,20 @@ import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecy
 import { failoverFinding } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
 import { prepareSeed, promotableCopies } from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting, replacing } from "../../observed.ts";
+import {
+  promoting,
+  withVerdict,
+  permitted,
+  claim,
+  NOW_MS,
+  observed,
+  pod,
+  running,
+  unreachable,
+  voter,
+  waiting,
+  replacing,
+} from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";
 
 const PROMOTED = { partnerRole: "Primary" };
@@ -14,22 +27,20 @@ const claims = (count, marks = {}) =>
 
 const keep = (ordinal) => ({ kind: "MarkClaim", ordinal, marks: { keptCopy: "true" } });
 
+function expectPromotion(observation, { compared, kept }) {
+  const { step } = plan(observation);
+  expect(step.promotion).toEqual({ ordinal: 0, oldCopyUID: kept && `c${kept}` });
+  expect([...withVerdict(step, "Compared"), ...withVerdict(step, "Empty")]).toEqual([0, ...compared]);
+}
+
 describe("a failover in place", () => {
   test.each([
-    ["members that are level", [cutOff(1), cutOff(2, { revision: 6 })], { compared: [1, 2], keptOrdinal: 1 }],
+    ["members that are level", [cutOff(1), cutOff(2, { revision: 6 })], { compared: [1, 2], kept: 1 }],
     ["members that are down", [unreachable(1), unreachable(2)], { compared: [] }],
     ["an empty volume, and one that has lost its log", [waiting(1, "Empty"), waiting(2, "Lost")], { compared: [1] }],
-    [
-      "a learner that is ahead",
-      [cutOff(1, { isLearner: true, revision: 8 }), cutOff(2)],
-      { compared: [2], keptOrdinal: 2 },
-    ],
+    ["a learner that is ahead", [cutOff(1, { isLearner: true, revision: 8 }), cutOff(2)], { compared: [2], kept: 2 }],
   ])("records what it has compared, beside %s", (_, others, promotion) => {
-    expect(plan(failingOver([cutOff(0), ...others])).step).toEqual({
-      kind: "BeginReplacement",
-      volumes: [],
-      promotion: { ordinal: 0, ...promotion },
-    });
+    expectPromotion(failingOver([cutOff(0), ...others]), promotion);
   });
 
   test.each([
@@ -58,17 +69,17 @@ describe("a failover in place", () => {
       cluster: { desired: 3 },
       claims: claims(3),
       partner: partner("Primary"),
-      ...replacing({ cause: "Recovery", promotion: { ordinal: 0, ...promotion } }),
+      ...promoting({ cause: "Recovery", ...promotion }),
       ...overrides,
     });
   const lost = { members: undefined, pods: [waiting(0, "Empty")] };
   test.each([
-    ["deletes a compared volume", finishing({ compared: [1, 2], keptOrdinal: 1 }), { kind: "DeleteClaim", ordinal: 2 }],
-    ["keeps another", finishing({ compared: [1], keptOrdinal: 1 }), keep(2)],
-    ["keeps a compared volume if the seed is lost", finishing({ compared: [1, 2], keptOrdinal: 1 }, lost), keep(2)],
+    ["deletes a compared volume", finishing({ compared: [1, 2], kept: 1 }), { kind: "DeleteClaim", ordinal: 2 }],
+    ["keeps another", finishing({ compared: [1], kept: 1 }), keep(2)],
+    ["keeps a compared volume if the seed is lost", finishing({ compared: [1, 2], kept: 1 }, lost), keep(2)],
     [
       "ends once each volume is settled",
-      finishing({ compared: [1], keptOrdinal: 1 }, { claims: claims(3, { 2: { isKept: true } }) }),
+      finishing({ compared: [1], kept: 1 }, { claims: claims(3, { 2: { isKept: true } }) }),
       { kind: "EndReplacement" },
     ],
   ])("%s", (_, observation, step) => {
@@ -151,11 +162,11 @@ const stranded = (ordinal) => unreachable(ordinal, { terminating: true, isForFor
 
 const stopping = (pods, promotion, replicas = 0) => {
   const statefulSet = { replicas, templateObserved: true };
-  return plan(observed(2, { members: undefined, recorded: {}, pods, statefulSet, ...replacing({ promotion }) }));
+  return plan(observed(2, { members: undefined, recorded: {}, pods, statefulSet, ...(promotion ?? replacing()) }));
 };
 
 describe("before the new data is served", () => {
-  const PROMOTION = { ordinal: 0, compared: [] };
+  const PROMOTION = promoting({ cause: "Recovery" });
 
   test("the former pods are stopped", () => {
     expect(stopping([pod(0, { isForFormerData: true }), waiting(1, "Empty")], PROMOTION, 1)).toMatchObject({
@@ -184,7 +195,7 @@ const prepare = (report, { formerClusterId = "c0", cause = "Failover", ...overri
     observed(1, {
       pods: [seed],
       recorded: {},
-      ...replacing({ cause, formerClusterId, promotion: { ordinal: 0 } }),
+      ...promoting({ cause, wayBack: { clusterID: formerClusterId } }),
       ...overrides,
     }),
     seed,
@@ -197,7 +208,7 @@ describe("the pod of the promoted member", () => {
   test.each([
     ["the standby's data", {}],
     ["a kept copy of an earlier cluster", { formerClusterId: "c9", cause: "Recovery" }],
-    ["the standby's data, after a permit for an earlier pod", { recorded: { seed: {} } }],
+    ["the standby's data, after a permit for an earlier pod", permitted({})],
   ])("builds the new cluster from %s", (_, overrides) => {
     expect(prepare({}, overrides).step).toEqual(PROMOTE);
   });
@@ -211,7 +222,7 @@ describe("the pod of the promoted member", () => {
 
   test.each([
     ["it is prepared", { promotion: { state: "Prepared" } }, {}],
-    ["it has accepted its permit", { volume: "Granted" }, { recorded: { seed: {} } }],
+    ["it has accepted its permit", { volume: "Granted" }, permitted({})],
     ["it is starting", { kind: "Starting" }, {}],
     ["the restore has a snapshot", {}, replacing()],
   ])("needs no preparation if %s", (_, report, overrides) => {
@@ -273,19 +284,19 @@ test.each([
 );
 
 test.each([
-  ["the same term", 2, { compared: [1], keptOrdinal: 1 }],
+  ["the same term", 2, { compared: [1], kept: 1 }],
   ["an earlier term", 1, { compared: [] }],
 ])("the longer log wins over a higher revision, whose log ends in %s", (_, term, volumes) => {
   const pods = [
     cutOff(0, { revision: 85, lastEntry: { index: 100, term: 2 } }),
     cutOff(1, { revision: 90, lastEntry: { index: 95, term } }),
   ];
-  expect(plan(failingOver(pods, { claims: claims(2) })).step.promotion).toEqual({ ordinal: 0, ...volumes });
+  expectPromotion(failingOver(pods, { claims: claims(2) }), volumes);
 });
 
 test("a failover keeps the volume of a member with the CORRUPT alarm, even if that is behind", () => {
   const pods = [cutOff(0), cutOff(1, { memberId: "1", errors: ["memberID:1 alarm:CORRUPT"] })];
-  expect(plan(failingOver(pods, { claims: claims(2) })).step.promotion).toEqual({ ordinal: 0, compared: [] });
+  expectPromotion(failingOver(pods, { claims: claims(2) }), { compared: [] });
 });
 
 test.each([
@@ -299,7 +310,7 @@ test.each([
     plan({
       ...observation,
       partner: partner("Primary"),
-      ...replacing({ cause: "Failover", promotion: { ordinal: 0, compared: [1] } }),
+      ...promoting({ compared: [1] }),
     }).step.kind,
   ).toBe(kind);
 });

@@ -4,7 +4,7 @@ import { partnerPrimary } from "../../../../../../operator/plan/cluster/partner/
 import { unlessSecondPrimary } from "../../../../../../operator/plan/cluster/partner/second-primary.ts";
 import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, observed, pod, unreachable, replacing, restoreRequested } from "../../observed.ts";
+import { withVerdict, claim, observed, pod, unreachable, replacing, restoreRequested } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE, stoppedPrimary } from "./sites.ts";
 
 const FOLLOWED = { partnerRole: "Standby" };
@@ -117,7 +117,8 @@ describe("while its successor is out of sight, a replaced site", () => {
     const stopping = { ...all, statefulSet: { ...all.statefulSet, replicas: 2 } };
     expect(plan(stopping).step.kind).toBe("Wait");
     const { step } = plan({ ...stopping, pods: all.pods.slice(0, 2) });
-    expect(step).toMatchObject({ isOverride: true, promotion: { ordinal: 0, compared: [1, 2] } });
+    expect(step).toMatchObject({ isOverride: true, promotion: { ordinal: 0 } });
+    expect(withVerdict(step, "Compared")).toEqual([0, 1, 2]);
   });
 
   test("keeps serving, and loses its pods with its quorum", () => {
@@ -157,8 +158,8 @@ test.each([
 test.each([
   ["another cluster", { recorded: { clusterId: "c2" } }, "y-0"],
   ["this cluster", { recorded: { clusterId: "c1" } }, undefined],
-  ["the cluster that a restore replaces", replacing({ formerClusterId: "c1" }), undefined],
-  ["another cluster than a restore replaces", replacing({ formerClusterId: "c2" }), "y-0"],
+  ["the cluster that a restore replaces", replacing({ wayBack: { clusterID: "c1" } }), undefined],
+  ["another cluster than a restore replaces", replacing({ wayBack: { clusterID: "c2" } }), "y-0"],
   ["a cluster while this site has none", {}, undefined],
 ])("a partner without a quorum is a rival only with another cluster ID: it belongs to %s", (_, site, name) => {
   const pods = [partnerPod(0, { healthy: false })];
@@ -207,7 +208,7 @@ test.each([
   ],
   [
     "it is rolling a restore back",
-    { recorded: {}, ...replacing({ cause: "Restore", formerClusterId: "c1" }) },
+    { recorded: {}, ...replacing({ cause: "Restore", wayBack: { clusterID: "c1" } }) },
     "DeletePod",
   ],
 ])("a stopped site's steps are held up only if they could make it a second primary: %s", (_, overrides, kind) => {

@@ -3,7 +3,17 @@ import { memberTable } from "../../../../../../operator/plan/cluster/status/memb
 import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
 import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { NOW_MS, observed, pod, running, unreachable, waiting, restoreRequested, snapshot } from "../../observed.ts";
+import {
+  withVerdict,
+  NOW_MS,
+  observed,
+  pod,
+  running,
+  unreachable,
+  waiting,
+  restoreRequested,
+  snapshot,
+} from "../../observed.ts";
 import type { Recovery } from "../../../../../../operator/plan/cluster/seeding/replacement.ts";
 
 const BACKUP = snapshot(2, { name: "b", fromVolume: false, message: "no room" });
@@ -21,6 +31,11 @@ function recovering(recovery: Partial<Recovery> = {}, secondPod = unreachable(1)
     pods,
     recovery: { member: "x-2", isCurrent: true, snapshots: [BACKUP], ...recovery },
   });
+}
+
+function expectBegin({ step }, unread) {
+  expect(step).toMatchObject({ kind: "BeginReplacement", survivor: 2 });
+  expect(withVerdict(step, "Unknown")).toEqual(unread);
 }
 
 test.each<readonly [expectedMessage: string, observation: Observation]>([
@@ -41,7 +56,7 @@ test("a learner is backed up too, and does not count toward a majority", () => {
   const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, lastEntry }) });
   expect(plan(recovering({}, learner)).step).toEqual({ kind: "BackUpSurvivor", ordinal: 1, purpose: "Recovery" });
   const snapshots = [BACKUP, { ...BACKUP, ordinal: 1 }];
-  expect(plan(recovering({ snapshots }, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [] });
+  expectBegin(plan(recovering({ snapshots }, learner)), []);
 });
 
 test("a recovery waits at most two minutes for a starting member", () => {
@@ -57,7 +72,7 @@ test.each<readonly [what: string, secondPod: Pod, volumes: readonly number[]]>([
   ["has lost its log", waiting(1, "Lost"), [1]],
   ["has an empty volume", waiting(1, "Empty"), []],
 ])("a recovery records which volumes to back up, given a member that %s", (_, secondPod, volumes) => {
-  expect(plan(recovering({}, secondPod)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
+  expectBegin(plan(recovering({}, secondPod)), volumes);
 });
 
 test.each([
@@ -66,7 +81,7 @@ test.each([
 ])("a recovery backs up the volume of a running member %s", (_, report) => {
   const process = running(2, { healthy: false, ...report });
   const pods = [waiting(0, "Empty"), waiting(1, "Empty"), pod(2, { process })];
-  expect(plan({ ...recovering(), pods }).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [2] });
+  expectBegin(plan({ ...recovering(), pods }), [2]);
 });
 
 test("a survivor's backup is not restored if the cluster has a quorum and only the operator cannot reach the other members", () => {
@@ -90,7 +105,7 @@ test.each([
   "a recovery takes no snapshot of another, damaged member, and reads its volume only if needed: its log %s",
   (_, end, volumes) => {
     const learner = pod(1, { process: running(1, { healthy: false, isLearner: true, lastEntry: end, damage }) });
-    expect(plan(recovering({}, learner)).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes });
+    expectBegin(plan(recovering({}, learner)), volumes);
   },
 );
 
@@ -169,7 +184,7 @@ test("a survivor with the CORRUPT alarm is the source only if it is named, and i
   const [unnamed, named] = [undefined, "x-2"].map((member) => ({ ...recovering({ member, snapshots }), pods }));
   expect(plan(unnamed)).toMatchObject({ reason: "RecoveryBlocked", message: expect.stringContaining("member to x-2") });
   expect(recoveryPossible(unnamed, plan(unnamed)).message).toContain("{member: x-2, ");
-  expect(plan(named).step).toEqual({ kind: "BeginReplacement", survivor: 2, volumes: [2] });
+  expectBegin(plan(named), [2]);
 });
 
 test("an operation keeps its phase while a survivor is backed up, in case the quorum returns", () => {

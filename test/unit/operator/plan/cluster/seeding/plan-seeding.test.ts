@@ -1,7 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { seedingOf } from "../../../../../../operator/plan/cluster/seeding/seeding.ts";
+import { seedingOf } from "../../../../../../operator/plan/cluster/seeding/phases.ts";
 import {
+  permitted,
+  promoting,
+  rows,
   claim,
   NOW_MS,
   observed,
@@ -16,44 +19,51 @@ import {
 import { partner } from "../partner/sites.ts";
 
 const STOPPED = { replicas: 0, templateObserved: true };
-const SEED = { seed: { podUid: "p0", started: false } };
+const SEED = permitted({ podUid: "p0", started: false });
 const RESTORED = claim(0, { isRestored: true });
 const job = (kind) => ({ seedRestore: { store: "s", hasStore: true, job: { kind } } });
 
 /** Plans a restore in a cluster of three whose pods have stopped. */
 function decide(progress, { isRequested = false, ...overrides } = {}) {
   const stopped = { members: undefined, pods: [], statefulSet: STOPPED, recorded: {}, claims: [RESTORED] };
-  const begun = progress && { ...replacing(progress), ...(!progress.promotion && job("Missing")) };
+  const begun = progress && { ...replacing(progress), ...(progress.source !== "Volume" && job("Missing")) };
   return plan(observed(3, { ...stopped, ...begun, ...(isRequested && restoreRequested()), ...overrides }));
 }
 
 const ABANDONED = { isAbandoned: true };
+const COMMITTED = { ...ABANDONED, wayBack: undefined };
 const SERVING = { recorded: { clusterId: "c1" }, members: [voter(0)], pods: [pod(0)], claims: [RESTORED] };
 
 describe("a requested restore", () => {
   test.each([
     ["in a cluster that serves", undefined, SERVING],
-    ["after an abandoned one that cannot roll back", { ...ABANDONED, formerClusterId: undefined }, {}],
-    ["after an abandoned one whose seed has its permit", ABANDONED, { recorded: SEED }],
-    ["after an abandoned one that has lost its claim", ABANDONED, { ...SERVING, claims: [claim(0)] }],
-    ["after an abandoned one that has lost its data", ABANDONED, { ...SERVING, pods: [waiting(0, "Lost")] }],
+    ["after an abandoned one that cannot roll back", { ...ABANDONED, wayBack: undefined }, {}],
+    ["after an abandoned one whose seed has its permit", ABANDONED, SEED],
+    [
+      "after one whose seed has started and lost its claim",
+      {},
+      { ...permitted({ started: true }), claims: [claim(0)] },
+    ],
   ])("begins %s", (_, progress, overrides) => {
-    expect(decide(progress, { ...overrides, isRequested: true }).step).toEqual({
-      kind: "BeginReplacement",
-      volumes: [],
-    });
+    expect(decide(progress, { ...overrides, isRequested: true }).step.kind).toBe("BeginReplacement");
     expect(decide(progress, overrides)?.step.kind).not.toBe("BeginReplacement");
   });
 
   test.each([
     ["in a hibernated cluster", undefined, { ...SERVING, cluster: { desired: 0 } }, "Wait"],
     ["in a cluster without an ID", undefined, {}, "ScaleStatefulSet"],
-    ["during another one", { formerClusterId: undefined }, {}, "ScaleStatefulSet"],
+    ["during another one", { wayBack: undefined }, {}, "ScaleStatefulSet"],
     ["before an abandoned one has rolled back", ABANDONED, {}, "AbandonReplacement"],
-    ["before an abandoned one that serves has ended", ABANDONED, SERVING, "EndReplacement"],
+    ["before an abandoned one that serves has ended", COMMITTED, SERVING, "EndReplacement"],
+    [
+      "before one that has lost its data has ended",
+      COMMITTED,
+      { ...SERVING, pods: [waiting(0, "Lost")] },
+      "EndReplacement",
+    ],
     [
       "while the restored member has no pod",
-      ABANDONED,
+      COMMITTED,
       { ...SERVING, pods: [], members: undefined },
       "ScaleStatefulSet",
     ],
@@ -85,7 +95,7 @@ test.each([
 
 const granted = (fields, overrides = {}) => ({
   partner: partner("Primary"),
-  recorded: SEED,
+  ...SEED,
   pods: [{ ...waiting(0, "Empty"), ...fields }],
   ...overrides,
 });
@@ -101,7 +111,7 @@ describe("the permit of an abandoned restore", () => {
 
   test.each([
     ["the restore is still wanted", {}, granted({})],
-    ["the former data is gone", { ...ABANDONED, formerClusterId: undefined }, granted({})],
+    ["the former data is gone", { ...ABANDONED, wayBack: undefined }, granted({})],
     ["there is no partner", ABANDONED, granted({}, { partner: undefined })],
     ["the seed has no pod", ABANDONED, granted({}, { pods: [] })],
     ["the seed has accepted it", ABANDONED, granted(waiting(0, "Granted"))],
@@ -137,7 +147,7 @@ describe("the restored cluster", () => {
   });
 
   test("runs the pods below a promoted member", () => {
-    expect(decide({ promotion: { ordinal: 2 } }).step).toEqual({ kind: "ScaleStatefulSet", replicas: 3 });
+    expect(decide({ source: "Volume", ordinal: 2 }).step).toEqual({ kind: "ScaleStatefulSet", replicas: 3 });
   });
 });
 
@@ -160,7 +170,7 @@ test("a promoted member that is silent has not lost its data, although its claim
   const observation = observed(1, {
     ...overrides,
     members: undefined,
-    ...replacing({ promotion: { ordinal: 0, compared: [] } }),
+    ...promoting(),
   });
   expect(seedingOf(observation).phase).toBe("Serve");
 });
@@ -178,16 +188,19 @@ test.each([
     { kind: "BackUpSurvivor", ordinal: 0, purpose: "RestoreRequest" },
   ],
   [
-    "then records every volume but a kept copy",
+    "then records every volume",
     trial("Whole"),
     { claims: [claim(0), claim(2), claim(3, { isKept: true })] },
-    { kind: "BeginReplacement", volumes: [0, 2] },
+    {
+      kind: "BeginReplacement",
+      volumes: [0, 2, 3].map((ordinal) => ({ ordinal, uid: `c${ordinal}`, verdict: "Unknown" })),
+    },
   ],
   [
     "reads only volumes if no member runs",
     [],
     { pods: [], members: undefined },
-    { kind: "BeginReplacement", volumes: [0, 1, 2] },
+    { kind: "BeginReplacement", volumes: rows("Unknown", "Unknown", "Unknown") },
   ],
 ])("a restore that saves the current data %s", (_, snapshots, overrides, step) => {
   expect(plan(observed(3, { ...restoreRequested({ discardsData: false, snapshots }), ...overrides })).step).toEqual(

@@ -1,8 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, observed, pod, replacing, snapshot, voter } from "../../observed.ts";
+import { rows, claim, observed, pod, replacing, snapshot, voter } from "../../observed.ts";
 
 const VOLUMES = [0, 1, 2];
+const UNREAD = rows("Unknown", "Unknown", "Unknown");
 const backUp = (ordinal) => ({ kind: "BackUpSurvivor", ordinal, purpose: "Replacement" });
 const choose = (ordinal, backup) => ({ kind: "ChooseSource", ordinal, backup });
 const failed = (ordinal, state) => snapshot(ordinal, { state, revision: 0, raftTerm: 0, raftIndex: 0 });
@@ -18,7 +19,7 @@ const stopped = (replacement, { job = "Missing", ...overrides } = {}) =>
       recorded: {},
       statefulSet: { replicas: 0, templateObserved: true },
       seedRestore: { store: "s", hasStore: true, job: { kind: job } },
-      ...replacing({ ordinal: undefined, volumes: VOLUMES, ...replacement }),
+      ...replacing({ ordinal: undefined, volumes: UNREAD, ...replacement }),
       ...overrides,
     }),
   );
@@ -29,7 +30,7 @@ describe("before a restore overwrites a volume", () => {
     ["it waits for the snapshot", { snapshots: [failed(0, "Pending")] }, {}, { kind: "Wait", retryMs: 5000 }],
     ["it reads no other volume", { snapshots: [snapshot(0)] }, {}, choose(0)],
     ["it needs no snapshot of an empty one", { snapshots: [failed(0, "Empty")] }, {}, choose(0)],
-    ["it needs none if the data is discarded", { volumes: [] }, {}, choose(0)],
+    ["it needs none if the data is discarded", { volumes: rows("Released", "Released", "Released") }, {}, choose(0)],
     ["it needs none of a deleted claim", {}, { claims: [claim(0, { terminating: true }), claim(1)] }, choose(0)],
     ["it passes over an unreadable one", { snapshots: [failed(0, "Unreadable")] }, {}, backUp(1)],
     ["it passes over one whose snapshot is partial", { snapshots: [snapshot(0, PARTIAL)] }, {}, backUp(1)],
@@ -39,7 +40,12 @@ describe("before a restore overwrites a volume", () => {
       { claims: [claim(0, { isKept: true }), claim(1)] },
       choose(1),
     ],
-    ["it passes over another cluster's", { volumes: [] }, { claims: [claim(0, { isOwned: false })] }, choose(1)],
+    [
+      "it passes over another cluster's",
+      { volumes: rows("Unknown", "Released") },
+      { claims: [claim(0, { isOwned: false })] },
+      choose(1),
+    ],
     [
       "it takes a new one if all are unreadable",
       { snapshots: VOLUMES.map((ordinal) => failed(ordinal, "Unreadable")) },
@@ -52,11 +58,13 @@ describe("before a restore overwrites a volume", () => {
       {},
       { kind: "Wait", retryMs: 5000 },
     ],
+    ["it goes on if it cannot roll back", { snapshots: [failed(0, "Failed")], wayBack: undefined }, {}, backUp(1)],
+    ["it passes over a volume without a row", { volumes: UNREAD.slice(1), snapshots: [snapshot(1)] }, {}, choose(1)],
     [
-      "it goes on if it cannot roll back",
-      { snapshots: [failed(0, "Failed")], formerClusterId: undefined },
+      "it reads one again whose backup is gone",
+      { volumes: [{ ...UNREAD[0], verdict: "SavedWhole", backup: "b" }] },
       {},
-      backUp(1),
+      backUp(0),
     ],
     ["it removes an earlier Job", {}, { job: "Running" }, { kind: "DeleteRestoreJob" }],
     [
@@ -162,6 +170,13 @@ describe("while the new data serves", () => {
       { kind: "Wait" },
     ],
     [
+      "a second member joins on a free ordinal, while the next volume is backed up",
+      [snapshot(1), failed(2, "Pending")],
+      { claims: [SEED, claim(2)] },
+      { kind: "ScaleStatefulSet", replicas: 2 },
+    ],
+    ["a volume without a row stays", [snapshot(0)], { claims: [SEED, claim(1, { uid: "new" })] }, end("v0")],
+    [
       "a prefix of a newer snapshot is deleted",
       [snapshot(0), snapshot(1, { raftIndex: 11 })],
       { claims: [SEED] },
@@ -177,7 +192,7 @@ describe("while the new data serves", () => {
   ])("%s", (_, snapshots, overrides, step) => {
     const serving = { cluster: { desired: 3 }, members: [voter(0)], pods: [pod(0)], claims: [SEED, claim(1)] };
     expect(
-      plan(observed(1, { ...serving, ...replacing({ volumes: VOLUMES, snapshots }), ...overrides })).step,
+      plan(observed(1, { ...serving, ...replacing({ volumes: UNREAD, snapshots }), ...overrides })).step,
     ).toMatchObject(step);
   });
 });

@@ -3,7 +3,7 @@ import type { JobOutcome } from "../../../../../../operator/plan/backup/job-outc
 import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
-import { claim, NOW_MS, observed, pod, unreachable, waiting, replacing } from "../../observed.ts";
+import { permitted, claim, NOW_MS, observed, pod, unreachable, waiting, replacing } from "../../observed.ts";
 
 /**
  * Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. A Job restores the
@@ -133,7 +133,7 @@ describe("a cluster that bootstraps from a backup", () => {
       restoring(missingJob, {
         ...withStatefulSet,
         claims: emptyClaims,
-        recorded: { seed: { podUid: "p9", started: false } },
+        ...permitted({ podUid: "p9", started: false }),
         pods: [waiting(0, "Empty")],
       }),
       "Scale 0",
@@ -143,7 +143,7 @@ describe("a cluster that bootstraps from a backup", () => {
       restoring(missingJob, {
         ...withStatefulSet,
         claims: emptyClaims,
-        recorded: { seed: { podUid: "p9", started: true } },
+        ...permitted({ podUid: "p9", started: true }),
         pods: [waiting(0, "Empty")],
       }),
       "Wait BootstrapInterrupted",
@@ -171,7 +171,7 @@ const stepWith = (seed, isRestored, overrides) => {
 };
 
 describe("a seed whose claim is being deleted", () => {
-  const PERMITTED = { recorded: { seed: { podUid: "p0", started: false } } };
+  const PERMITTED = permitted({ podUid: "p0", started: false });
   const IN_PLACE = replacing();
   const silent = unreachable(0, { unresponsiveSinceMs: NOW_MS });
   const starting = pod(0, { process: { kind: "Starting" } });

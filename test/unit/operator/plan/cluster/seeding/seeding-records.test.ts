@@ -13,7 +13,7 @@ const SERVING = {
   lastFailover: { formerClusterID: "a", revision: 100 },
 };
 const begin = (cause, parent) =>
-  begunStatus({ metadata: { uid: "u" }, status: SERVING }, [0], { cause, parent, fields: { restoreUID: "r" } }, 0);
+  begunStatus({ metadata: { uid: "u" }, status: SERVING }, { cause, parent, request: { id: "r" } });
 
 test.each([
   [

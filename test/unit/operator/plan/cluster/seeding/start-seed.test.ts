@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { observed, pod, unreachable, waiting } from "../../observed.ts";
+import { permitted, observed, pod, unreachable, waiting } from "../../observed.ts";
 
 const PERMITTED = { podUid: "p0", started: false };
 const decide = (pods, seed, overrides = {}) =>
-  plan(observed(1, { members: undefined, pods, recorded: { seed }, ...overrides }));
+  plan(observed(1, { members: undefined, pods, ...permitted(seed), ...overrides }));
 
 test.each([
   ["is about to start on its data", "LatchSeedStarted", [waiting(0, "Owned")], PERMITTED],

@@ -250,14 +250,13 @@ describe("the status of a cluster", () => {
     expect(statusOf(observed(), IDLE, inProgress).operation).toBeUndefined();
   });
 
-  test("without a quorum, the status keeps the cluster ID, status.seed and the last known membership", () => {
+  test("without a quorum, the status keeps the cluster ID and the last known membership", () => {
     const previousStatus = {
       ...statusOf(observed()),
       clusterID: CLUSTER_ID,
-      seed: { podUid: "u0", grantedAt: "2026-01-01T00:00:00Z", started: true },
     };
     const status = statusOf(observed({ ...withoutQuorum, members: undefined }), IDLE, previousStatus);
-    expect(status).toMatchObject({ clusterID: CLUSTER_ID, seed: previousStatus.seed, voters: 3, leader: "" });
+    expect(status).toMatchObject({ clusterID: CLUSTER_ID, voters: 3, leader: "" });
     expect(status.members?.map(({ id }) => id)).toEqual(["a0", "a1", "a2"]);
   });
 

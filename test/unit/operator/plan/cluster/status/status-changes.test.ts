@@ -5,7 +5,7 @@ import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cl
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { findCondition } from "../../../../../../operator/types/condition.ts";
 import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
-import { observed, pod, running, unreachable, voter } from "../../observed.ts";
+import { replacing, observed, pod, running, unreachable, voter } from "../../observed.ts";
 
 const CLUSTER = etcdCluster();
 const OPTIONS = { shouldRefreshStats: true, backups: backupReadiness({ clusterUid: "u", backups: [], schedules: [] }) };
@@ -20,10 +20,10 @@ const damaged = (ordinal, healthy = true) =>
   pod(ordinal, { process: running(ordinal, { healthy, damage: [{ file: "f", reason: "r" }] }) });
 
 test.each([
-  ["a new cluster's first member", { seed: {} }, ["MemberAdded"]],
+  ["a new cluster's first member", { lineage: {} }, ["MemberAdded"]],
   ["a member that the last list lacked", { members: [{ name: "x-1", role: "Leader" }] }, ["MemberAdded"]],
   ["a member that was being promoted", { operation: { memberID: "m0", phase: "Promote" } }, ["MemberAdded"]],
-  ["a member that returns with the quorum", { seed: {}, voters: 1, members: [{ name: "x-0", id: "m0" }] }, []],
+  ["a member that returns with the quorum", { lineage: {}, voters: 1, members: [{ name: "x-0", id: "m0" }] }, []],
   ["a member that returns while another is promoted", { operation: { memberID: "m1", phase: "Promote" } }, []],
   ["a member that returns from a restart", { operation: { memberID: "m0", phase: "DeletePod" } }, []],
 ])("a voter without an earlier role is announced only if it is new: %s", (_, previous, events) => {
@@ -178,7 +178,7 @@ test.each([
   ["the revision of a member that is gone", {}, { members: [{ name: "x-9", revision: 8 }] }, { highestRevision: 8 }],
   ["no revision before a member has run", { pods: [] }, {}, { highestRevision: undefined }],
   ["no old copy once its claim is gone", {}, { oldCopyUID: "c9" }, { oldCopyUID: undefined }],
-  ["the old copy during a failover", {}, { oldCopyUID: "c9", restoring: {} }, { oldCopyUID: "c9" }],
+  ["the old copy during a failover", replacing(), { oldCopyUID: "c9" }, { oldCopyUID: "c9" }],
   [
     "the old copy while it exists",
     { members: [voter(0)], recorded: { clusterId: "c1", oldCopyUid: "c1" } },

@@ -5,10 +5,9 @@ import {
   memberReplicas,
   ordinalLimit,
 } from "../../../../../../operator/plan/cluster/storage/kept-copies.ts";
-import { claim, observed, voter, replacing } from "../../observed.ts";
+import { promoting, claim, observed, voter } from "../../observed.ts";
 
 const OLD = { recorded: { oldCopyUid: "c1" } };
-const promoting = (ordinal) => replacing({ promotion: { ordinal } });
 const ordinals = (items) => items.map(({ ordinal }) => ordinal);
 
 /** Returns a cluster of two whose only member is x-0. The claim of x-1 has these marks. */
@@ -19,8 +18,8 @@ test.each([
   ["a kept claim", { isKept: true }, {}, 3],
   ["the old copy", {}, OLD, 3],
   ["an old copy that is kept too", { isKept: true }, OLD, 3],
-  ["a kept claim during the promotion of another", { isKept: true }, promoting(0), 3],
-  ["the copy that a promotion keeps", {}, replacing({ promotion: { ordinal: 0, keptOrdinal: 1 } }), 3],
+  ["a kept claim during the promotion of another", { isKept: true }, promoting({ ordinal: 0 }), 3],
+  ["the copy that a promotion keeps", {}, promoting({ kept: 1 }), 3],
 ])("%s holds an earlier copy, so its pod runs no member", (_, marks, overrides, limit) => {
   const observation = cluster(marks, overrides);
   expect([ordinals(earlierCopies(observation)), ordinals(memberPods(observation))]).toEqual([[1], [0]]);
@@ -29,7 +28,7 @@ test.each([
 
 test.each([
   ["is being deleted", { terminating: true }, {}],
-  ["is being promoted", {}, promoting(1)],
+  ["is being promoted", {}, promoting({ ordinal: 1 })],
   ["has a member", {}, { members: [voter(0), voter(1)] }],
 ])("a claim that %s holds no earlier copy, and frees its ordinal", (_, marks, overrides) => {
   for (const observation of [cluster({ ...marks, isKept: true }, overrides), cluster(marks, { ...overrides, ...OLD })])

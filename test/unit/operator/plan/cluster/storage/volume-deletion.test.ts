@@ -10,6 +10,7 @@ import { unknownMemberId, unlessLastCopy } from "../../../../../../operator/plan
 import { plan } from "../../../../../../operator/plan/plan.ts";
 import { ordinalsForMembers } from "../../../../../../operator/types/cluster/ordinal-limit.ts";
 import {
+  promoting,
   claim,
   learnerAt,
   NOW_MS,
@@ -33,6 +34,15 @@ const pending = (unbound, fields) => ({
   pods: [unreachable(1)],
   claims: [claim(0), claim(1, { unbound: { phase: "Pending", ...unbound }, ...fields })],
 });
+const freed = (uid) => ({
+  pods: [pod(0), unreachable(1)],
+  recorded: { clusterId: "c1", members: [{ name: "x-1", volume: { uid, verdict: "Removed" } }] },
+});
+const DAMAGED = {
+  cluster: { replacesDamaged: true },
+  pods: [pod(0), pod(1, { process: running(1, { damage: [{}] }) }), pod(2)],
+};
+const LEFT_BEHIND = { ...waiting(1, "Empty"), isForFormerData: true, terminating: true };
 const removal = { type: "Renew", phase: "RemoveMember", target: "x-1", memberId: "m1", startedMs: NOW_MS, attempt: 1 };
 
 test.each([
@@ -43,12 +53,28 @@ test.each([
     { pods: [leader([]), unreachable(1)], recorded: { clusterId: "c1", members: [{ name: "x-1", id: "m1" }] } },
     "MarkClaim",
   ],
-  ["beyond spec.replicas", { pods: [leader([]), pod(1)], cluster: { desired: 1 } }, "DeleteClaim"],
+  ["of such a member beyond spec.replicas", { pods: [leader([]), pod(1)], cluster: { desired: 1 } }, "MarkClaim"],
+  ["of a silent pod whose member is not known", { pods: [leader(["m1"]), unreachable(1)] }, "MarkClaim"],
+  ["of a silent pod that the status knows as freed", freed("c1"), "DeleteClaim"],
+  ["that has replaced the one which the status knows as freed", freed("earlier"), "MarkClaim"],
+  ["with another cluster's data", { pods: [leader([]), waiting(1, "Foreign")] }, "MarkClaim"],
+  ["of the only voter", { members: [voter(1)] }, "Wait"],
+  ["of the only voter, whose damage spec.autoReplace covers", { ...DAMAGED, members: [voter(1)] }, "Wait"],
+  ["whose pod is left from a rollback, and calls it empty", { pods: [pod(0), LEFT_BEHIND] }, "MarkClaim"],
+  [
+    "of the seed, whose pod calls it empty",
+    { ...inProgress({ ordinal: 1 }), members: undefined, pods: [waiting(1, "Empty")] },
+    "Wait",
+  ],
   ["without a quorum", { members: undefined }, "Wait"],
   ["that is empty, without a quorum", { members: undefined, pods: [waiting(1, "Empty")] }, "DeleteClaim"],
   ["that is pending, without a quorum", pending({}), "DeleteClaim"],
   ["that is pending for an existing volume, without a quorum", pending({ hasSource: true }), "Wait"],
-  ["of a standby's member that accepts its removal", { ...STANDBY, pods: [waiting(1, "Owned")] }, "DeleteClaim"],
+  [
+    "of a standby's member that accepts its removal",
+    { ...STANDBY, pods: [pod(1, { process: { kind: "Waiting", volume: "Owned", memberId: "m1" } })] },
+    "DeleteClaim",
+  ],
   ["of a standby's member that still runs", STANDBY, "Wait"],
   ["of a standby's silent pod", { ...STANDBY, pods: [unreachable(1)] }, "MarkClaim"],
   [
@@ -57,7 +83,7 @@ test.each([
     "DeleteClaim",
   ],
   ["in a restore", inProgress({}), "DeleteClaim"],
-  ["that a failover has not compared", inProgress({ promotion: { ordinal: 0, compared: [] } }), "MarkClaim"],
+  ["that a failover has not compared", promoting(), "MarkClaim"],
   ["that is the only other copy after a failover", { recorded: { clusterId: "c1", oldCopyUid: "c1" } }, "Wait"],
   ["that is kept, in a restore", { ...KEPT, ...inProgress({}) }, "Wait"],
   ["that is kept, beyond spec.replicas", { ...KEPT, cluster: { desired: 1 } }, "Wait"],
@@ -158,24 +184,24 @@ describe("a cluster of two with a kept copy at ordinal 1", () => {
 
 const DELETION = { step: { kind: "DeleteClaim", ordinal: 1, uid: "c1" }, reason: "ReplacingMember", message: "" };
 const REPLACED = { members: [voter(0), learnerAt(1, "m9")] };
+const THREE = { members: [0, 1, 2].map((ordinal) => voter(ordinal)), pods: [pod(0), unreachable(1), pod(2)] };
+const GONE = { claims: [claim(1, { node: { name: "n", state: "Gone" } })] };
 const SILENT = { members: [voter(0)], pods: [leader([]), unreachable(1)] };
 
 test.each([
   [
     "spec.autoReplace.nodeGoneFor covers a member's volume",
-    { ...REPLACED, cluster: { nodeGoneForMs: 1 } },
+    { ...THREE, ...GONE, cluster: { nodeGoneForMs: 1 } },
     "DeleteClaim",
   ],
-  ["spec.autoReplace.damagedData covers it", { ...REPLACED, cluster: { replacesDamaged: true } }, "DeleteClaim"],
-  ["nothing covers it without spec.autoReplace", REPLACED, "MarkClaim"],
+  ["it covers none whose node exists", { ...THREE, cluster: { nodeGoneForMs: 1 } }, "Wait"],
+  ["spec.autoReplace.damagedData covers a damaged one", { ...THREE, ...DAMAGED }, "DeleteClaim"],
+  ["it covers no intact one", { ...THREE, cluster: { replacesDamaged: true } }, "Wait"],
+  ["nothing covers one whose member a learner has followed", REPLACED, "MarkClaim"],
   ["spec.autoReplace covers no volume without a member", { cluster: { replacesDamaged: true } }, "MarkClaim"],
   ["an in-place restore covers every volume", inProgress({}), "DeleteClaim"],
   ["so does the restore of a new cluster", { seedRestore: {} }, "DeleteClaim"],
-  [
-    "a failover without a quorum covers none",
-    { ...inProgress({ promotion: { ordinal: 0, compared: [1] } }), members: undefined },
-    "MarkClaim",
-  ],
+  ["a failover without a quorum covers none", { ...promoting({ compared: [1] }), members: undefined }, "MarkClaim"],
   [
     "a standby's removal of another member covers none",
     { ...STANDBY, ...SILENT, recorded: { operation: { ...removal, target: "x-2" } } },
@@ -189,6 +215,7 @@ test.each([
 test.each([
   ["has diverged", pod(1, { process: { kind: "Waiting", volume: "Owned", diverged: true } }), {}],
   ["looks empty during a restore", waiting(1, "Empty"), inProgress({})],
+  ["looks empty to a pod that a rollback has left behind", LEFT_BEHIND, {}],
   ["is being deleted", waiting(1, "Empty"), { claims: [claim(1, { isKept: true, terminating: true })] }],
 ])("a kept volume keeps its mark if it %s", (_, second, overrides) => {
   const observation = observed(2, { ...KEPT, members: [voter(0)], pods: [pod(0), second], ...overrides });
@@ -208,8 +235,8 @@ test.each([
     { ...STANDBY, ...SILENT, ...recordedAs({ damage: { since: "", findings: [] } }) },
     "DeleteClaim",
   ],
-  ["a standby still lists", { ...STANDBY, ...SILENT, members: [voter(0), voter(1)] }, "DeleteClaim"],
-  ["has rejoined since its volume was kept", { ...KEPT, members: [voter(0), voter(1)] }, "DeleteClaim"],
+  ["a standby still lists", { ...STANDBY, ...SILENT, members: [voter(0), voter(1)] }, "Wait"],
+  ["has rejoined since its volume was kept", { ...KEPT, members: [voter(0), voter(1)] }, "Wait"],
 ])("the verdict on the volume of a member that %s", (_, overrides, kind) => {
   const observation = observed(2, { members: [voter(0)], ...overrides });
   expect(unlessLastCopy(observation, DELETION).step.kind).toBe(kind);

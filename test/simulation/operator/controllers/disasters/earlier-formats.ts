@@ -1,8 +1,42 @@
 import { FIELD_MANAGER, LABELS, RESTORE_COMPONENT } from "../../../../../operator/types/names.ts";
 import { NAMESPACE, RESOURCES } from "../stored-objects.ts";
 
-/** Rewrites the stored objects of a procedure as the operator b60c2525 would have left them at the same step. */
-export function storeAsLastRelease(simulation, site) {
+/** For each earlier format, rewrites the stored objects of a procedure as that operator would have left them at the same step. */
+export const EARLIER_FORMATS = {
+  e8db7215: storeAsSeedingFormat,
+  b60c2525(simulation, site) {
+    storeAsSeedingFormat(simulation, site);
+    storeAsRestoringFormat(simulation, site);
+  },
+};
+
+function storeAsSeedingFormat({ objects }, site) {
+  const { seeding, clusterID, lineage } = objects.find("clusters", site)?.status ?? {};
+  const { cause, source, phase, parent, permit, request, snapshot, ordinal, wayBack, volumes } = seeding ?? {};
+  const seed = clusterID && lineage ? { podUid: "gone", grantedAt: "2026-11-01T10:20:30Z", started: true } : permit;
+  const ordinals = (isListed) => volumes.filter(isListed).map((row) => row.ordinal);
+  const [kept] = request ? ordinals(({ uid }) => uid === seeding.oldCopyUID) : [];
+  const promotion = source === "Volume" && {
+    promotes: `${site}-${ordinal}`,
+    keeps: kept === undefined ? undefined : `${site}-${kept}`,
+    compared: ordinals((row) => row.verdict !== "Unknown" && row.ordinal !== ordinal),
+    volumes: [],
+  };
+  const restoring = request && {
+    restoreUID: request.id,
+    recoveryID: request.recoveryID,
+    startedAt: request.startedAt,
+    formerClusterID: (wayBack ?? parent)?.clusterID,
+    formerLife: wayBack?.life,
+    ...(promotion || { ...snapshot, ordinal, volumes: ordinals(({ verdict }) => verdict !== "Empty") }),
+  };
+  if (!seeding && !seed) return;
+  objects.setStatus("clusters", site, { seeding: null });
+  const earlier = { seed, restoring, seeding: seeding && { cause, source, phase, parent } };
+  objects.setStatus("clusters", site, JSON.parse(JSON.stringify(earlier)));
+}
+
+function storeAsRestoringFormat(simulation, site) {
   const { objects } = simulation;
   const cluster = objects.find("clusters", site);
   if (!cluster?.status) return;
