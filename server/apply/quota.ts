@@ -33,14 +33,23 @@ export class Quota {
    * The used fraction of whichever limit is closer to being reached. It is above 1 for a member that is over a limit.
    */
   get usedShare(): number {
-    const sizeShare = this.#quotaBytes > 0 ? this.#sizes.dbSize / this.#quotaBytes : 0;
-    return Math.max(sizeShare, this.#memory.usedBytes / this.#memory.limitBytes);
+    return this.#shareOf(this.#sizes.dbSize);
+  }
+
+  /** Like `usedShare`, but without the free pages, which new writes fill first. */
+  get occupiedShare(): number {
+    return this.#shareOf(this.#sizes.dbSizeInUse);
   }
 
   /** Checks whether an operation that adds `costBytes` (see `quotaCost`) is within both limits. */
   fits(costBytes: number): boolean {
     if (costBytes === 0) return true;
     return !this.#memory.isFull && (this.#quotaBytes <= 0 || this.#sizes.dbSize + costBytes < this.#quotaBytes);
+  }
+
+  #shareOf(sizeBytes: number): number {
+    const sizeShare = this.#quotaBytes > 0 ? sizeBytes / this.#quotaBytes : 0;
+    return Math.max(sizeShare, this.#memory.usedBytes / this.#memory.limitBytes);
   }
 }
 

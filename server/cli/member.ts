@@ -164,6 +164,7 @@ async function superviseMember(
           ...identityResponse(recipient, run.phase),
           plainConnections: clientPort.plaintextConnections,
           ...run.report,
+          compactionHold: run.compactionHold,
           operatorReport: operatorReport.current,
           // The operator of the last release mounts a policy only if it finds this field, even an empty one.
           policy: policy?.status ?? {},
@@ -174,6 +175,7 @@ async function superviseMember(
         verify: (request) => verifier.request(request),
         promote: (request) => run.promote(request),
         admit: (clusterUid) => run.admitClients(clusterUid),
+        holdCompaction: (request) => run.holdCompaction(request),
         keepReport: (report) => operatorReport.replace(report),
         offer: (permit) => run.offer(permit),
       }),

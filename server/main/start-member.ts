@@ -62,6 +62,7 @@ export interface Supervision {
   readonly joinsAs: MemberIdentity | undefined;
   readonly podAddresses: PodAddresses;
   readonly lock: NodeDependencies["lock"];
+  readonly archivedRevision: NodeDependencies["archivedRevision"];
   /** Receives the statistics before the store is loaded. */
   readonly onStats: (stats: NodeStats) => void;
   readonly beforeParticipating: (member: MemberIdentity) => Promise<void>;
@@ -89,8 +90,7 @@ export async function startMember({
   const stats = createStats(config, logger);
   supervision?.onStats(stats);
   const localAddress = chooseLocalAddress(config, logger);
-  const reservedFolders = providedConfig.walDir ? [folder.member, folder.wal] : [folder.member];
-  const reservedSpace = new ReservedSpace(nodeDisk, reservedFolders, logger);
+  const reservedSpace = new ReservedSpace(nodeDisk, reservedFolders(providedConfig, folder), logger);
   const disk = diskWithReserve(config.unsafeNoFsync ? unsyncedDisk(nodeDisk) : nodeDisk, reservedSpace);
   const tls = withServerName(peerClientTls(peerTls, logger), serverName);
   const dialTimeoutMs = BASE_DIAL_TIMEOUT_MS + providedConfig.electionTimeoutMs;
@@ -125,6 +125,7 @@ export async function startMember({
       openStore: memberStoreOpener(folder.snapshots, { reservedSpace, onUnreadable, logger, ...storeOverrides() }),
       lock: supervision?.lock ?? standaloneLocks(folder, logger),
       beforeParticipating: supervision?.beforeParticipating,
+      archivedRevision: supervision?.archivedRevision,
       // An operator-managed member skips the search for running peers, because the operator decides whether it may
       // bootstrap a cluster.
       findEarlyPeers: supervision ? undefined : () => earlyPeers(config, peerServer),
@@ -142,6 +143,10 @@ export async function startMember({
   reservedSpace.reserve();
   lossWatch = new LossWatch({ folder, node, clock, logger, onLoss: (damage) => verifier.onLoss(damage) });
   return node;
+}
+
+function reservedFolders({ walDir }: Config, { member, wal }: DataFolder): readonly string[] {
+  return walDir ? [member, wal] : [member];
 }
 
 function warnOfSwappedData(node: Node, localPeerUrls: readonly string[], logger: Logger): void {

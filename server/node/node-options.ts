@@ -1,5 +1,5 @@
 import type { Compatibility } from "../base/compatibility.ts";
-import type { ClusterId } from "../base/ids.ts";
+import type { ClusterId, Revision } from "../base/ids.ts";
 import type { LogComponents } from "../consensus/consensus.ts";
 import type { Clock } from "../ports/clock.ts";
 import type { Log, LogSettings, LogStart } from "../ports/log.ts";
@@ -107,6 +107,8 @@ export interface NodeDependencies extends Omit<RecoverOptions, ClusterSetting | 
   readonly collectDropped?: ((bytes: number) => void) | undefined;
   /** If it is omitted, the member knows of no damage. */
   readonly knownDamage?: KnownDamage | undefined;
+  /** Returns the last revision that every archive of this cluster has. Automatic compaction waits there. */
+  readonly archivedRevision?: ((clusterId: ClusterId) => Revision | undefined) | undefined;
   readonly onVersion?: VersionMonitorOptions["onVersion"];
   /** Exits the process after a disk failure or a bug. It must not return to the caller. */
   readonly onFatal: (error: unknown) => void;

@@ -143,7 +143,8 @@ export class Node {
     const changing = { ...configured, confChanges: this.#confChanges, leaderTransfer: this.#leaderTransfer };
     this.#memberChanges = new MemberChanges(changing);
     this.members = new MemberService({ ...changing, changes: this.#memberChanges });
-    this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...shared, policy: config.autoCompaction });
+    const compacting = { ...shared, archivedRevision: () => dependencies.archivedRevision?.(clusterId) };
+    this.#autoCompactor = config.autoCompaction && new AutoCompactor({ ...compacting, policy: config.autoCompaction });
     this.state.compactor.start();
     this.#publisher = new MemberPublisher({
       ...configured,

@@ -3,6 +3,7 @@ import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "
 import { withoutKey } from "../../ports/damage-error.ts";
 import type { PeerHandler } from "../../transport/peer-http.ts";
 import { versionJson } from "../../transport/peer-json.ts";
+import { parseHoldRequest, type HoldRequest } from "./compaction-hold.ts";
 import type { IdentityResponse } from "./phase.ts";
 import { parsePromotionRequest, type PromotionRequest } from "./promotion-request.ts";
 import {
@@ -19,6 +20,7 @@ const VERIFY_PATH = "/kvorum/v1/verify";
 const PROMOTE_PATH = "/kvorum/v1/promote";
 const ADMIT_PATH = "/kvorum/v1/admit";
 const REPORT_PATH = "/kvorum/v1/report";
+const COMPACTION_HOLD_PATH = "/kvorum/v1/compaction-hold";
 const OPERATOR_PATHS: ReadonlySet<string> = new Set([
   IDENTITY_PATH,
   PERMIT_PATH,
@@ -26,6 +28,7 @@ const OPERATOR_PATHS: ReadonlySet<string> = new Set([
   PROMOTE_PATH,
   ADMIT_PATH,
   REPORT_PATH,
+  COMPACTION_HOLD_PATH,
 ]);
 const MAX_REQUEST_ID_LENGTH = 128;
 
@@ -37,7 +40,7 @@ const MAX_REQUEST_ID_LENGTH = 128;
 export interface MemberEndpoints {
   readonly identity: () => IdentityResponse;
   readonly etcdVersion: string;
-  /** Checks that the operator signed the permit. */
+  /** Checks that the operator signed a permit or a compaction hold. */
   readonly isSigned: (permit: SignedPermit) => boolean;
   /** Offers a permit to the member. Resolves with the reason if it is rejected, or with undefined if it is accepted. */
   readonly offer: (permit: Permit) => Promise<string | undefined>;
@@ -47,6 +50,8 @@ export interface MemberEndpoints {
   readonly promote: (request: PromotionRequest) => string | undefined;
   /** Ends the hold on the clients of this incarnation's data. Resolves with the reason if the request is rejected. */
   readonly admit: (clusterUid: string) => Promise<string | undefined>;
+  /** Sets or ends the hold on automatic compaction. Returns the reason if the request is rejected. */
+  readonly holdCompaction: (request: HoldRequest) => string | undefined;
   /** Replaces the operator's report, which the identity returns. */
   readonly keepReport: (report: string) => void;
 }
@@ -89,6 +94,8 @@ export function memberEndpointHandler(endpoints: MemberEndpoints): SimpleHandler
         return checkMethod(request, "POST") ?? handleAdmit(endpoints, request);
       case REPORT_PATH:
         return checkMethod(request, "POST") ?? handleReport(endpoints, request);
+      case COMPACTION_HOLD_PATH:
+        return checkMethod(request, "POST") ?? handleCompactionHold(endpoints, request);
       case "/version":
         // Before peers use joint consensus, they check the version of every member, including a newly added member that
         // has not started yet.
@@ -120,9 +127,16 @@ function handleIdentity(endpoints: MemberEndpoints, { isEncrypted }: SimpleReque
 
 async function handlePermit({ isSigned, offer }: MemberEndpoints, { body }: SimpleRequest): Promise<SimpleResponse> {
   if (body === undefined) return errorResponse(413, `a permit must not exceed ${String(MAX_BODY_BYTES)} bytes`);
-  const parsed = readPermit(body, isSigned);
+  const parsed = readSigned(body, isSigned, parsePermit);
   if ("refusal" in parsed) return errorResponse(parsed.status, parsed.refusal);
-  const refusal = await offer(parsed.permit);
+  const refusal = await offer(parsed.content);
+  return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
+}
+
+function handleCompactionHold(endpoints: MemberEndpoints, { body = "" }: SimpleRequest): SimpleResponse {
+  const parsed = readSigned(body, endpoints.isSigned, parseHoldRequest);
+  if ("refusal" in parsed) return errorResponse(parsed.status, parsed.refusal);
+  const refusal = endpoints.holdCompaction(parsed.content);
   return refusal === undefined ? json(200, {}) : errorResponse(409, refusal);
 }
 
@@ -168,10 +182,17 @@ function readId(body: string, field: string): string | undefined {
   }
 }
 
-type PermitParseResult = { readonly permit: Permit } | { readonly status: 400 | 403; readonly refusal: string };
+type SignedResult<T> = { readonly content: T } | { readonly status: 400 | 403; readonly refusal: string };
 
-/** Parses a signed permit. The signature is verified before the payload is parsed. */
-function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): PermitParseResult {
+/**
+ * Parses a signed request. The signature is verified before the payload is parsed. A permit and a compaction hold each
+ * require a field that the other lacks, so neither passes for the other.
+ */
+function readSigned<T>(
+  body: string,
+  isSigned: MemberEndpoints["isSigned"],
+  parse: (text: string) => T,
+): SignedResult<T> {
   try {
     const signed = parseSignedPermit(body);
     if (!isSigned(signed)) {
@@ -180,7 +201,7 @@ function readPermit(body: string, isSigned: MemberEndpoints["isSigned"]): Permit
         refusal: "invalid permit signature: it does not match the payload and --permit-public-key",
       };
     }
-    return { permit: parsePermit(Buffer.from(signed.payload).toString("utf8")) };
+    return { content: parse(Buffer.from(signed.payload).toString("utf8")) };
   } catch (error) {
     if (error instanceof SyntaxError) return { status: 400, refusal: error.message };
     throw error;

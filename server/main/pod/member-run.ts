@@ -16,6 +16,7 @@ import { hasPreparedRestore, type VolumeState } from "../../data-dir/permits/vol
 import { DamageError, damageOf, withoutKey, type Damage } from "../../ports/damage-error.ts";
 import type { PodAddresses } from "../../transport/pod-addresses.ts";
 import type { ClientHttp } from "../listeners/client-http.ts";
+import { CompactionHold, type HoldRequest } from "./compaction-hold.ts";
 import { memberStartConfig } from "./member-start-config.ts";
 import { MemberVolume } from "./member-volume.ts";
 import type { IdentityResponse, Phase } from "./phase.ts";
@@ -71,6 +72,7 @@ export class MemberRun {
   readonly #options: MemberRunOptions;
   readonly #volume: MemberVolume;
   readonly #promotion: Promotion;
+  readonly #compactionHold: CompactionHold;
   #phase: Phase;
   #node: Node | undefined;
   #catchUp: CatchUpStats | undefined;
@@ -78,9 +80,10 @@ export class MemberRun {
   #divergence: Node["divergence"] | undefined;
   #isStopping = false;
 
-  private constructor(options: MemberRunOptions, volume: MemberVolume) {
+  private constructor(options: MemberRunOptions, volume: MemberVolume, compactionHold: CompactionHold) {
     this.#options = options;
     this.#volume = volume;
+    this.#compactionHold = compactionHold;
     this.#phase = volume.phase();
     this.#promotion = new Promotion(options, volume.folder, (prepared) => {
       volume.contents = prepared;
@@ -90,7 +93,10 @@ export class MemberRun {
 
   /** Locks and inspects the volume without starting the member. Rejects if another process holds the lock. */
   static async open(options: MemberRunOptions): Promise<MemberRun> {
-    return new MemberRun(options, await MemberVolume.open(options.config.dataDir, options.recipient, options.logger));
+    const { config, recipient, logger } = options;
+    const volume = await MemberVolume.open(config.dataDir, recipient, logger);
+    const holdOptions = { disk: nodeDisk, folder: volume.folder.root, podUid: recipient.podUid, logger };
+    return new MemberRun(options, volume, await CompactionHold.open(holdOptions));
   }
 
   get phase(): Phase {
@@ -106,6 +112,17 @@ export class MemberRun {
     const diverged = (this.#divergence?.isFound ?? this.#volume.contents.isDiverged) || undefined;
     const holdsClients = this.#volume.hold && true;
     return { ...progress, dataFormat: DATA_FORMAT, damage, verification: requested, promotion, diverged, holdsClients };
+  }
+
+  /** The hold on automatic compaction. Only a running member reports it, and accepts a request to change it. */
+  get compactionHold(): IdentityResponse["compactionHold"] {
+    return this.#phase.kind === "running" ? this.#compactionHold.report(this.#phase.member.clusterId) : undefined;
+  }
+
+  /** Sets or ends the hold on automatic compaction. Returns the reason if the request is rejected. */
+  holdCompaction(request: HoldRequest): string | undefined {
+    if (this.#phase.kind !== "running" || this.#isStopping) return "no member is running here";
+    return this.#compactionHold.offer(request);
   }
 
   /** Lets the clients in. Returns the reason if the request is rejected. */
@@ -241,6 +258,7 @@ export class MemberRun {
         podAddresses: this.#options.podAddresses,
         // This process already holds the lock, and keeps it across start attempts.
         lock: async () => ({ release: async () => undefined }),
+        archivedRevision: (clusterId) => this.#compactionHold.report(clusterId).revision,
         onStats: ({ catchUp }) => (this.#catchUp = catchUp),
         beforeParticipating: (member) => this.#beforeParticipating(owner, member),
         onRemoved: () => {

@@ -7,6 +7,7 @@ import { ownerMember } from "../../data-dir/permits/permitted-member.ts";
 import type { Pod, VolumeState } from "../../data-dir/permits/volume-verdict.ts";
 import type { Damage } from "../../ports/damage-error.ts";
 import type { RequestedPass } from "../verification/data-verifier.ts";
+import type { HoldReport } from "./compaction-hold.ts";
 import type { PeerCheck } from "./peer-checks.ts";
 import type { ProgressReport } from "./progress-report.ts";
 import type { OperatorReport } from "./operator-report.ts";
@@ -65,6 +66,7 @@ export interface IdentityResponse extends Pod, ProgressReport {
   readonly lastEntry?: Node["lastEntry"];
   readonly space?: SpaceReport | undefined;
   readonly site?: SiteReport | undefined;
+  readonly compactionHold?: HoldReport | undefined;
   readonly operatorReport?: OperatorReport | undefined;
   /** Present while the running member sends its clients to the others. */
   readonly impairment?: ImpairmentCause;

@@ -123,7 +123,7 @@ export class Pod {
 
   /** Sends a request to one of the operator's endpoints. Returns the HTTP status and the error message. */
   async post(
-    endpoint: "permit" | "promote" | "verify",
+    endpoint: "permit" | "promote" | "verify" | "compaction-hold",
     content: string | object,
   ): Promise<{ readonly status: number; readonly error: string }> {
     const body = typeof content === "string" ? content : JSON.stringify(content);

@@ -33,6 +33,7 @@ async function serve(
     promote: () => undefined,
     admit: async () => undefined,
     keepReport: () => undefined,
+    holdCompaction: () => undefined,
     ...endpoints,
   });
   const handler = memberPeerHandler(endpointHandler, () => raft, onOperatorHost);
@@ -181,4 +182,19 @@ test("the identity returns the operator's last report with its age, unless that 
   expect((await fetchIdentity(url)).identity.operatorReport).toEqual({ ...report, ageMs: 500 });
   await send(`${url}/kvorum/v1/report`, "POST", "{");
   expect((await fetchIdentity(url)).identity).toEqual(IDENTITY);
+});
+
+const HOLD = { podUid, etcdClusterId: "c1", sequence: 1, revision: 7 };
+
+test.each([
+  ["a signed hold", signedPermitBody(HOLD), true, 200],
+  ["a hold with a wrong signature", signedPermitBody(HOLD), false, 403],
+  ["a hold without a signature", JSON.stringify(HOLD), true, 400],
+  ["a hold with a negative revision", signedPermitBody({ ...HOLD, revision: -1 }), true, 400],
+  ["a signed permit", signedPermitBody({ ...permitJson(NEW_PERMIT), etcdClusterId: "c1" }), true, 400],
+])("only a signed compaction hold reaches the member: %s", async (_, body, isSigned, status) => {
+  const holdCompaction = vi.fn();
+  const url = await serve({ isSigned: () => isSigned, holdCompaction });
+  expect((await send(`${url}/kvorum/v1/compaction-hold`, "POST", body)).status).toBe(status);
+  expect(holdCompaction.mock.calls).toEqual(status === 200 ? [[HOLD]] : []);
 });

@@ -1,11 +1,16 @@
-import { expect, test, vi } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { AutoCompactor, type AutoCompaction } from "../../../../server/replica/store/auto-compactor.ts";
+import type { IndexMemory } from "../../../../server/apply/index-memory.ts";
+import { Quota } from "../../../../server/apply/quota.ts";
+import { SizeAccounting } from "../../../../server/backend/size-accounting.ts";
+import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
 import type { Command } from "../../../../server/replica/command.ts";
 import type { Replica } from "../../../../server/data-dir/replica.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const MINUTE_MS = 60_000;
+const QUOTA_BYTES = 10_000_000;
 
 /** Sets up a member whose revision the test controls, and records the revisions that it compacts to. */
 function setUp(policy: AutoCompaction, isLeader = true) {
@@ -20,9 +25,13 @@ function setUp(policy: AutoCompaction, isLeader = true) {
     mvcc.compactRevision = compacted.at(-1);
     return Promise.resolve();
   });
-  const replica = { machine: { mvcc } } as unknown as Replica;
-  const compactor = new AutoCompactor({ policy, replica, leadership, clock, logger, propose });
-  return { clock, mvcc, compacted, compactor, leadership, propose, logger };
+  const [sizes, memory, alarms] = [new SizeAccounting(), { usedBytes: 0, limitBytes: 100 }, new Set<AlarmType>()];
+  const quota = new Quota(sizes, QUOTA_BYTES, memory as IndexMemory);
+  const replica = { machine: { mvcc, quota, alarms } } as unknown as Replica;
+  const archive: { revision?: number } = {};
+  const archivedRevision = () => archive.revision;
+  const compactor = new AutoCompactor({ policy, replica, leadership, clock, logger, propose, archivedRevision });
+  return { clock, mvcc, compacted, compactor, leadership, propose, logger, archive, sizes, memory, alarms };
 }
 
 test("in revision mode, the leader checks every five minutes and retains the configured number of revisions", () => {
@@ -103,4 +112,81 @@ test("nothing is compacted while the retention covers the whole history, or afte
   compactor.stop();
   clock.advance(5 * MINUTE_MS);
   expect(compacted).toEqual([]);
+});
+
+describe.each<[AutoCompaction, number]>([
+  [{ mode: "periodic", retentionMs: 60 * MINUTE_MS }, 1000],
+  [{ mode: "revision", retention: 100 }, 900],
+])("with the policy %j and an archive that has stopped", (policy, due) => {
+  /** Runs for three hours at revision 1000, while the archive ends at revision 50. */
+  function setUpWaiting(isLeader = true) {
+    const member = setUp(policy, isLeader);
+    member.archive.revision = 50;
+    member.mvcc.currentRevision = 1000;
+    member.clock.advance(187 * MINUTE_MS);
+    return member;
+  }
+
+  test("the leader compacts only what the archive has, and follows it within a second", () => {
+    const { clock, compacted, archive, logger } = setUpWaiting();
+    expect(compacted).toEqual([50]);
+    const fields = { revision: due, "archived-revision": 50 };
+    expect(logger.info).toHaveBeenCalledWith("auto compaction waits for the archive", fields);
+    for (const revision of [400, 5000]) {
+      archive.revision = revision;
+      clock.advance(1000);
+    }
+    expect([compacted, logger.warn.mock.calls]).toEqual([[50, 400, due], []]);
+  });
+
+  test.each<[string, (member: ReturnType<typeof setUp>) => unknown]>([
+    ["the store fills half of the quota", ({ sizes }) => sizes.addRows(QUOTA_BYTES / 2)],
+    ["the index fills half of its limit", ({ memory }) => (memory.usedBytes = 50)],
+    ["a member raises NOSPACE", ({ alarms }) => alarms.add(AlarmType.NOSPACE)],
+  ])("the wait ends within a second, with a warning, when %s", (_, change) => {
+    const member = setUpWaiting();
+    change(member);
+    member.clock.advance(1000);
+    expect(member.compacted).toEqual([50, due]);
+    expect(member.logger.warn.mock.calls).toEqual([[expect.any(String), { revision: due, "archived-revision": 50 }]]);
+  });
+
+  test("free pages do not end the wait, but the end of the archive does", () => {
+    const { clock, compacted, sizes, archive } = setUpWaiting();
+    sizes.addRows(0.7 * QUOTA_BYTES);
+    sizes.removeRow(0.7 * QUOTA_BYTES);
+    clock.advance(MINUTE_MS);
+    expect(compacted).toEqual([50]);
+    delete archive.revision;
+    clock.advance(1000);
+    expect(compacted).toEqual([50, due]);
+  });
+
+  test("a new leader continues the wait, and ends it without waiting for its next compaction", () => {
+    const { clock, compacted, leadership, memory } = setUpWaiting(false);
+    leadership.update(2n, true, 0);
+    clock.advance(1000);
+    expect(compacted).toEqual([50]);
+    memory.usedBytes = 50;
+    clock.advance(1000);
+    expect(compacted).toEqual([50, due]);
+  });
+
+  test("a deferred compaction that fails is proposed again after ten seconds", () => {
+    const { clock, compacted, propose, memory } = setUpWaiting();
+    propose.mockClear().mockRejectedValueOnce(new Error("timeout"));
+    memory.usedBytes = 50;
+    clock.advance(10_000);
+    expect([propose.mock.calls.length, compacted]).toEqual([1, [50]]);
+    clock.advance(1000);
+    expect(compacted).toEqual([50, due]);
+  });
+
+  test("a member that has stopped drops its deferred compaction", () => {
+    const { clock, compacted, compactor, archive } = setUpWaiting();
+    compactor.stop();
+    archive.revision = 5000;
+    clock.advance(MINUTE_MS);
+    expect(compacted).toEqual([50]);
+  });
 });
