@@ -1,3 +1,4 @@
+import type { CompactionHold } from "../types/cluster/compaction-hold.ts";
 import type { FaultReport } from "../types/cluster/fault-report.ts";
 import { MEMBER_PROGRESS, type ProgressReport } from "../types/cluster/member-progress.ts";
 import type { OperatorReport, ReceivedReport } from "../types/cluster/operator-report.ts";
@@ -54,6 +55,7 @@ export interface Identity extends FaultReport, ProgressReport {
   readonly space?: MemberSpace;
   readonly site?: SiteReport;
   readonly operatorReport?: ReceivedReport;
+  readonly compactionHold?: CompactionHold;
   readonly promotion?: PromotionReport;
   readonly policy?: PolicyReport;
   readonly holdsClients?: true;
@@ -128,6 +130,15 @@ export function sendOperatorReport(
   return post(`${peerUrl}/kvorum/v1/report`, report, sendRequest);
 }
 
+/** Sends a signed `CompactionHold` to a running member. */
+export function sendCompactionHold(
+  peerUrl: string,
+  hold: SignedPermit,
+  sendRequest: PeerRequest,
+): Promise<DeliveryResult> {
+  return post(`${peerUrl}/kvorum/v1/compaction-hold`, hold, sendRequest);
+}
+
 async function post(url: string, body: object, sendRequest: PeerRequest): Promise<DeliveryResult> {
   try {
     const { status, text } = await sendRequest(url, { body: JSON.stringify(body), timeoutMs: TIMEOUT_MS });
@@ -193,9 +204,21 @@ function parseIdentity(text: string): Identity | undefined {
     ...(fields.holdsClients === true && { holdsClients: true }),
     ...(isPromotionReport(fields.promotion) && { promotion: fields.promotion }),
     ...parseKeptReport(fields.operatorReport),
+    ...parseCompactionHold(fields),
     ...parseProgressReport(fields),
     ...parseFaultReport(fields),
   };
+}
+
+function parseCompactionHold(fields: ReturnType<typeof parseJsonObject>): Pick<Identity, "compactionHold"> {
+  const { podUid, etcdClusterId, compactionHold } = fields;
+  const { sequence, revision, partnerRevision } = (compactionHold ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof etcdClusterId !== "string" || !Number.isSafeInteger(sequence)) return {};
+  const held = {
+    ...(Number.isSafeInteger(revision) && { revision: Number(revision) }),
+    ...(Number.isSafeInteger(partnerRevision) && { partnerRevision: Number(partnerRevision) }),
+  };
+  return { compactionHold: { podUid: String(podUid), etcdClusterId, sequence: Number(sequence), ...held } };
 }
 
 function parseKeptReport(value: unknown): Pick<Identity, "operatorReport"> {

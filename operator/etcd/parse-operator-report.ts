@@ -4,7 +4,7 @@ import type { Finding, OperatorReport, ReceivedReport } from "../types/cluster/o
 
 /** Parses the report that a pod has kept. It drops a finding whose reason this release does not know. */
 export function parseOperatorReport(content: object, ageMs: unknown): ReceivedReport | undefined {
-  const { role, hasHadData, switchover, failover, users, missingUsers } = content as Partial<OperatorReport>;
+  const { role, hasHadData, switchover, failover, users, missingUsers, archived } = content as Partial<OperatorReport>;
   const hasRole = role !== undefined && PARTNER_STATUS.properties.role.enum.includes(role);
   if (!hasRole || typeof hasHadData !== "boolean" || typeof ageMs !== "number") return undefined;
   return {
@@ -15,6 +15,7 @@ export function parseOperatorReport(content: object, ageMs: unknown): ReceivedRe
     ...(isFinding(failover) && { failover }),
     ...(isNameList(users) && { users }),
     ...(isNameList(missingUsers) && { missingUsers }),
+    ...(typeof archived?.clusterId === "string" && Number.isSafeInteger(archived.revision) && { archived }),
   };
 }
 

@@ -1,4 +1,5 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, sign, type KeyObject } from "node:crypto";
+import type { CompactionHold } from "../types/cluster/compaction-hold.ts";
 import type { Permit, SignedPermit } from "./permit.ts";
 
 /** Generates a private key as PEM (PKCS #8), to be stored in a Secret. */
@@ -7,8 +8,8 @@ export function generatePermitKey(): string {
 }
 
 /**
- * Signs permits. A permit allows a pod to start a member. The signature lets the pod distinguish the operator's permits
- * from those of any other client that reaches its port.
+ * Signs permits and compaction holds. A permit allows a pod to start a member. The signature lets the pod distinguish
+ * the operator's requests from those of any other client that reaches its port.
  */
 export class PermitSigner {
   /** The 32 bytes of the public key in base64, in the format of `kvorum member --permit-public-key`. */
@@ -22,8 +23,8 @@ export class PermitSigner {
     this.publicKey = Buffer.from(x, "base64url").toString("base64");
   }
 
-  sign(permit: Permit): SignedPermit {
-    const payload = Buffer.from(JSON.stringify(permit));
+  sign(request: Permit | CompactionHold): SignedPermit {
+    const payload = Buffer.from(JSON.stringify(request));
     return {
       payload: payload.toString("base64"),
       signature: sign(null, payload, this.#privateKey).toString("base64"),

@@ -25,6 +25,7 @@ import { executeStep } from "./steps/execute-step.ts";
 import { AUTH_CACHE_TTL_MS, type AuthState } from "./observe/observe-auth.ts";
 import { observeCluster, type Observed } from "./observe/observe-cluster.ts";
 import { ExpiringCache } from "../../kube/expiring-cache.ts";
+import { holdCompaction } from "./hold-compaction.ts";
 import { IdentityProber } from "./identity-prober.ts";
 import { publishReport } from "./publish-report.ts";
 import { RefusalTracker } from "./refusal-tracker.ts";
@@ -100,6 +101,7 @@ export class EtcdClusterController {
     const explainedDecision = this.#steps.withWaitReason(cached.metadata.uid, decision);
     const written = await this.#recordDecision(cluster, observed, explainedDecision);
     await publishReport(this.#dependencies, written, observed, explainedDecision);
+    await holdCompaction(this.#dependencies, written, observed);
     await failpoint("after-write-operation");
     return this.#execute(written, observed, decision);
   }

@@ -6,6 +6,7 @@ import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { OperatorReport, ReceivedReport } from "../../types/cluster/operator-report.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { clusterPeers } from "./cluster-clients.ts";
+import { archivedAtSite } from "./hold-compaction.ts";
 import type { Observed } from "./observe/observe-cluster.ts";
 import { peerEndpoint } from "./observe/probe-members.ts";
 
@@ -19,12 +20,23 @@ export async function publishReport(
   { observation, probes }: Observed,
   decision: Decision,
 ): Promise<void> {
-  const report = operatorReport(observation, decision);
-  if (!report) return;
+  const findings = operatorReport(observation, decision);
+  if (!findings) return;
+  const report = { ...findings, ...archiveReport(dependencies, cluster) };
   const urls = probes
     .filter(({ process, report: kept }) => process.kind !== "Unreachable" && !isRecentCopy(kept, report))
     .flatMap(({ pod }) => peerEndpoint(pod) ?? []);
   await Promise.all(urls.map((url) => sendOperatorReport(url, report, clusterPeers(dependencies, cluster))));
+}
+
+function archiveReport(
+  dependencies: Pick<ControllerDependencies, "informers">,
+  cluster: EtcdCluster,
+): Pick<OperatorReport, "archived"> {
+  const clusterId = cluster.status?.clusterID;
+  if (clusterId === undefined) return {};
+  const revision = archivedAtSite(dependencies, cluster, clusterId);
+  return revision === undefined ? {} : { archived: { clusterId, revision } };
 }
 
 function isRecentCopy(kept: ReceivedReport | undefined, report: OperatorReport): boolean {

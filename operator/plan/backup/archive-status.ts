@@ -12,6 +12,8 @@ const EXTRA_BACKUP_INTERVAL_MS = 900_000;
 const BACKUP_DISCOVERY_MS = 15_000;
 /** A restore to any time at least this long after a backup's completion gets that backup's revision or a later one. */
 const BACKUP_TIME_MARGIN_MS = 10_000;
+/** From this lag on, the Archiving condition mentions that compaction waits. */
+const NOTABLE_LAG_SECONDS = 60;
 
 /**
  * The state that the archiver reported, or the reason why there is no report. The archiver is the process that
@@ -61,7 +63,7 @@ export function archiveStatus(
     const archive = isExpected
       ? trimToRetention(previousArchive, observed)
       : { ...previousArchive, lagSeconds: roundLag((nowMs - sinceMs) / 1000) };
-    return { archive, condition: notArchiving(archiver.unavailableCause) };
+    return { archive, condition: withCompactionNote(notArchiving(archiver.unavailableCause), archive) };
   }
   const reported = archiver.state.archive;
   const archive = {
@@ -69,7 +71,7 @@ export function archiveStatus(
     ...reported,
     lagSeconds: roundLag(reported.lagSeconds ?? 0),
   };
-  return { archive, condition: archivingCondition(observed, archiver.state) };
+  return { archive, condition: withCompactionNote(archivingCondition(observed, archiver.state), archive) };
 }
 
 /** Returns the annotations of the unscheduled backup to take now, which say why. Returns undefined if none is due. */
@@ -166,6 +168,13 @@ function awaitedBackupMessage(observed: ObservedSchedule, state: ArchiverState):
   if (running) return `waiting for EtcdBackup ${running.metadata.name} (${running.status?.message ?? "it is new"})`;
   const dueMs = extraBackupDueMs(observed, state);
   return `the schedule takes one ${dueMs > nowMs ? `at ${timestamp(dueMs)}` : "now"}`;
+}
+
+function withCompactionNote(condition: ArchivingCondition, { lagSeconds = 0 }: ArchiveStatus): ArchivingCondition {
+  if (lagSeconds < NOTABLE_LAG_SECONDS) return condition;
+  const note =
+    "automatic compaction waits for the archive until the data fills half of the quota or of the index memory";
+  return { ...condition, message: `${condition.message}; ${note}` };
 }
 
 function notArchiving({ reason, message }: JobProblem): ArchivingCondition {

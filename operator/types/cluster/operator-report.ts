@@ -1,5 +1,6 @@
 import type { SiteRole } from "../cluster-spec/partner-schema.ts";
 import type { Condition } from "../condition.ts";
+import type { HexId } from "../hex-id.ts";
 import type { ClusterReason } from "./condition-reason.ts";
 
 /** What one operator has found out about a condition of both sites. */
@@ -24,6 +25,8 @@ export interface OperatorReport {
   readonly users?: readonly string[];
   /** Those of the other site's report for which this site has no EtcdUser. */
   readonly missingUsers?: readonly string[];
+  /** The last revision that all of this site's archives have. The other site's members hold their compaction there. */
+  readonly archived?: { readonly clusterId: HexId; readonly revision: number };
 }
 
 /** A report as a pod returns it. */

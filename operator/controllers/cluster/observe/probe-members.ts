@@ -4,6 +4,7 @@ import { memberHealth, type MemberHealth } from "../../../etcd/member-health.ts"
 import { listMembers, type EtcdMember } from "../../../etcd/member-operations.ts";
 import type { Member, Process, Waiting } from "../../../plan/cluster/observation.ts";
 import { podTlsMode } from "../../../resources/tls/tls-mode.ts";
+import type { CompactionHold } from "../../../types/cluster/compaction-hold.ts";
 import type { FaultReport } from "../../../types/cluster/fault-report.ts";
 import type { ReceivedReport } from "../../../types/cluster/operator-report.ts";
 import type { HexId } from "../../../types/hex-id.ts";
@@ -37,10 +38,11 @@ export interface ProbeDependencies extends Pick<ControllerDependencies, "request
   readonly prober: IdentityProber;
 }
 
-/** A pod's process, and the report that the pod keeps for the partner's operator. */
+/** A pod's process, the report that the pod keeps for the partner's operator, and its member's compaction hold. */
 export interface ProbeResult {
   readonly process: Process;
   readonly report?: ReceivedReport | undefined;
+  readonly compactionHold?: CompactionHold | undefined;
 }
 
 /**
@@ -58,7 +60,7 @@ export async function probePod(dependencies: ProbeDependencies, pod: StoredPod):
   if (result.identity.podUid !== uid)
     return { process: { kind: "Unreachable", message: "a different pod responds at its address" } };
   const process = await probeProcess(dependencies, result.identity, { peer, client });
-  return { process, report: result.identity.operatorReport };
+  return { process, report: result.identity.operatorReport, compactionHold: result.identity.compactionHold };
 }
 
 /** Completes the probe of a process that has reported its identity at these URLs. */

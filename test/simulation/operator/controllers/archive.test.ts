@@ -8,6 +8,7 @@ import {
   VOLUME,
 } from "../../../support/operator/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
+import { IMAGE_WITHOUT_HOLD } from "./simulated-members.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 
@@ -209,4 +210,59 @@ test("the archiver leaves a dead node soon, is replaced without waiting for its 
   expect(template.metadata.annotations).toEqual({
     "cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes": "tmp",
   });
+});
+
+const processes = () => [...simulation.members.processes.values()].filter(({ cluster }) => cluster === "x");
+const holdRequests = () => simulation.members.calls.filter((call) => call === "compaction-hold").length;
+
+/** Returns the revision at which each member's automatic compaction waits, after the next reconciles. */
+async function heldRevisions() {
+  await simulation.advanceDays(0.001);
+  return processes().map((process) => simulation.members.compactionHoldOf(process).revision);
+}
+
+test("every member's compaction waits at the archived revision while the archiver is down, and no pod restarts", async () => {
+  const podUids = processes().map(({ podUid }) => podUid);
+  expect([await heldRevisions(), holdRequests()]).toEqual([[undefined, undefined, undefined], 0]);
+  await createArchivingSchedule();
+  await reportArchiveState(WINDOW);
+  expect(await heldRevisions()).toEqual([9, 9, 9]);
+  const requests = holdRequests();
+  simulation.objects.delete("pods", "archiver");
+  await simulation.advanceDays(0.001);
+  await simulation.advanceDays(0.1);
+  expect([await heldRevisions(), holdRequests()]).toEqual([[9, 9, 9], requests]);
+  expect(archivingCondition().message).toContain("automatic compaction waits for the archive");
+  expect(processes().map(({ podUid }) => podUid)).toEqual(podUids);
+  await simulation.settle({ replicas: 5 });
+  expect(await heldRevisions()).toEqual([9, 9, 9, 9, 9]);
+  await reportArchiveState({ ...WINDOW, revision: 20 });
+  expect(await heldRevisions()).toEqual([20, 20, 20, 20, 20]);
+  expect(archivingCondition().message).not.toContain("compaction");
+});
+
+test("an archiver that restarts while its store is down reports no revision, and all history is held", async () => {
+  await createArchivingSchedule();
+  await reportArchiveState(WINDOW);
+  await reportArchiveState({}, { problem: { reason: "StoreUnreachable", message: "no route" } });
+  expect(await heldRevisions()).toEqual([0, 0, 0]);
+});
+
+test.each([
+  ["is suspended", () => simulation.objects.patch("schedules", "h", { spec: { suspend: true } })],
+  ["loses its archive", () => simulation.objects.patch("schedules", "h", { spec: { archive: null } })],
+  ["is deleted", () => simulation.objects.delete("schedules", "h")],
+])("the hold on compaction ends when the schedule %s", async (_, change) => {
+  await createArchivingSchedule();
+  await reportArchiveState(WINDOW);
+  expect(await heldRevisions()).toEqual([9, 9, 9]);
+  change();
+  expect(await heldRevisions()).toEqual([undefined, undefined, undefined]);
+});
+
+test("a member of an older image gets no request to hold its compaction", async () => {
+  Object.assign(processes()[0], { image: IMAGE_WITHOUT_HOLD });
+  await createArchivingSchedule();
+  await reportArchiveState(WINDOW);
+  expect(await heldRevisions()).toEqual([undefined, 9, 9]);
 });

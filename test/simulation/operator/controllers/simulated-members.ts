@@ -3,6 +3,7 @@ import type { EtcdRelease } from "../../../../operator/resources/pod/etcd-releas
 import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
 import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
 import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
+import type { CompactionHold } from "../../../../operator/types/cluster/compaction-hold.ts";
 import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
 import type { AuthStore } from "../../../../server/auth/auth-store.ts";
 import { faultStatus } from "../../../../server/rpc/fault-status.ts";
@@ -47,6 +48,8 @@ export interface Disk {
   dataFormat?: number;
   /** The number of entries in the WAL that the member has not applied, because it does not know of their commit. */
   unappliedEntries?: number;
+  /** The last request to hold automatic compaction that the member has accepted. */
+  compactionHold?: CompactionHold;
   isDamaged?: boolean;
   /** Whether the damage keeps the member from starting. */
   refusesToStart?: boolean;
@@ -110,7 +113,7 @@ const FIELDS_OF_REPLACED_DATA = [
   "isUnreadable",
   "tornWrites",
 ];
-/** A member whose image has this string in its name ignores the hold in its permit, as the last release does. */
+/** A member whose image has this string in its name holds neither clients nor compaction, as an older release. */
 export const IMAGE_WITHOUT_HOLD = "nohold";
 
 /**
@@ -233,6 +236,8 @@ export class SimulatedMembers {
         return this.#beginPromotion(process, JSON.parse(body));
       case "/kvorum/v1/admit":
         return this.#admit(process, JSON.parse(body));
+      case "/kvorum/v1/compaction-hold":
+        return this.#holdCompaction(process, JSON.parse(body));
       case "/version":
         return json(200, { etcdserver: "3.6.0", etcdcluster: "3.6.0", kvorum: "0.2.0" });
       default:
@@ -243,6 +248,20 @@ export class SimulatedMembers {
   #operatorReport(process: PodProcess): object | undefined {
     const report = this.#operatorReports.get(process);
     return report && { text: report.text, ageMs: this.#nowMs() - report.atMs };
+  }
+
+  /** Returns the hold on automatic compaction that applies to the pod's member. */
+  compactionHoldOf(process: PodProcess): Partial<CompactionHold> {
+    const { etcdClusterId, sequence = 0, revision, partnerRevision } = process.disk.compactionHold ?? {};
+    return etcdClusterId === this.raftOf(process)?.clusterId ? { sequence, revision, partnerRevision } : { sequence };
+  }
+
+  #holdCompaction(process: PodProcess, { payload }: SignedPermit): PeerResponse {
+    const hold = JSON.parse(Buffer.from(payload, "base64").toString()) as CompactionHold;
+    if (hold.podUid !== process.podUid || hold.sequence <= this.compactionHoldOf(process).sequence)
+      return json(409, { error: "the request is old, or for another pod" });
+    process.disk.compactionHold = hold;
+    return json(200, {});
   }
 
   #admit({ clusterUid, disk, image }: PodProcess, request): PeerResponse {
@@ -325,6 +344,8 @@ export class SimulatedMembers {
         dataFormat: disk.dataFormat ?? 1,
         lastEntry: lastEntry(disk),
         holdsClients: holdOf(process) && true,
+        ...(isMember &&
+          !process.image.includes(IMAGE_WITHOUT_HOLD) && { compactionHold: this.compactionHoldOf(process) }),
         space: this.space.report(memberId),
         policy: process.policy && {
           checksum: process.policy.file && hash("sha256", process.policy.file),

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { seededRandom } from "../../../../server/base/prng.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdUser } from "../../../support/operator/operator-objects.ts";
+import { etcdBackupSchedule, etcdUser } from "../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import {
@@ -301,3 +301,27 @@ test.each([1, 2, 3])(
     expect(rolesOf(simulation)).toBe(raft.switchovers % 2 === 0 ? "Primary,Standby" : "Standby,Primary");
   },
 );
+
+test("the primary's compaction waits for the standby's archive, also while the standby is out of reach", async () => {
+  await createSites(ONE);
+  const { members, objects } = simulation;
+  const heldAtPrimary = async () => {
+    for (let rounds = 0; rounds < 3; rounds++) await simulation.advanceDays(0.001);
+    return members.compactionHoldOf(members.processes.values().find(({ podName }) => podName === "x-0")).revision;
+  };
+  const archiveUpTo = (revision) => {
+    const { status } = objects.get("schedules", "h");
+    objects.setStatus("schedules", "h", { ...status, archive: { clusterID: raft.clusterId, revision } });
+  };
+  objects.create("schedules", etcdBackupSchedule({ clusterRef: { name: "y" }, schedule: "@yearly", archive: {} }));
+  expect(await heldAtPrimary()).toBe(0);
+  archiveUpTo(9);
+  expect(await heldAtPrimary()).toBe(9);
+  members.hiddenFromPartner.add("y-0");
+  archiveUpTo(20);
+  expect(await heldAtPrimary()).toBe(9);
+  members.hiddenFromPartner.clear();
+  expect(await heldAtPrimary()).toBe(20);
+  objects.delete("schedules", "h");
+  expect(await heldAtPrimary()).toBeUndefined();
+});

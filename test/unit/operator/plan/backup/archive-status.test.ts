@@ -49,15 +49,15 @@ const base = (seconds, status = {}, metadata = {}) =>
 
 describe("without a report from the archiver", () => {
   test.each([
-    ["False", 120],
-    ["True", 0],
-    [undefined, 0],
-  ])("the window stays, and the lag counts from the failure: Archiving was %s", (status, lagSeconds) => {
+    ["False", 120, expect.stringMatching(/^why; automatic compaction waits for the archive/)],
+    ["True", 0, "why"],
+    [undefined, 0, "why"],
+  ])("the window stays, and the lag counts from the failure: Archiving was %s", (status, lagSeconds, message) => {
     const conditions = status && [{ type: "Archiving", status, lastTransitionTime: at(-129) }];
     const observed = observedSchedule({ status: { archive: { ...WINDOW, lagSeconds: 30 }, conditions } });
     expect(archiveStatus(observed, stopped("Unschedulable"))).toEqual({
       archive: { ...WINDOW, lagSeconds },
-      condition: { type: "Archiving", status: "False", reason: "Unschedulable", message: "why" },
+      condition: { type: "Archiving", status: "False", reason: "Unschedulable", message },
     });
   });
 
