@@ -3,6 +3,7 @@ import { DeleteObjectCommand, ListObjectsV2Command } from "@aws-sdk/client-s3";
 import { parseSegmentKey } from "../../../operator/backup/archive/segment-name.ts";
 import { nodeName } from "../../../tools/kubernetes/layout.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
+import { resumeArchiver, stopArchiver, waitForSchedule, waitUntilArchiving } from "../harness/archiver.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
@@ -64,7 +65,7 @@ export const scenario: Scenario = {
         restoreInPlace(test, ["restore", "x", `--to=${time}`, "--in-place"]),
       );
       await writer.stop();
-      await patchArchiver(test, { template: { spec: { schedulingGates: null } } });
+      await resumeArchiver(test);
       const lastAcknowledgedRevision = Math.max(...writer.writes.map(({ revision }) => revision));
       const restoredKeys = await readAppendedKeys((await memberClients())[0]);
       const targetRevision = Math.max(...[...restoredKeys.values()].map(({ modRevision }) => modRevision));
@@ -101,37 +102,6 @@ export const scenario: Scenario = {
     }
   },
 };
-
-function waitForSchedule(test, description, predicate) {
-  const poll = async () => {
-    const { status = {} } = JSON.parse(await test.kubectl("get", "etcdbackupschedule", "h", "-o=json"));
-    return predicate(status) ? status : undefined;
-  };
-  return waitUntil(description, poll, WAIT_OPTIONS);
-}
-
-function waitUntilArchiving(test) {
-  return waitForSchedule(
-    test,
-    "the schedule is archiving",
-    ({ conditions }) => findCondition(conditions, "Archiving")?.status === "True",
-  );
-}
-
-function patchArchiver(test, spec) {
-  return test.kubectl("patch", "deployment", "h-archiver", "--type=merge", `--patch=${JSON.stringify({ spec })}`);
-}
-
-/** Replaces the archiver with a pod that is never scheduled. */
-async function stopArchiver(test) {
-  await patchArchiver(test, {
-    strategy: { type: "Recreate", rollingUpdate: null },
-    template: { spec: { schedulingGates: [{ name: "kvorum.io/test" }] } },
-  });
-  const isGated = async () =>
-    /^h-archiver-.*SchedulingGated/m.test(await test.kubectl("get", "pods")) ? true : undefined;
-  await waitUntil("the archiver has stopped", isGated, WAIT_OPTIONS);
-}
 
 async function writeAndCompact({ kv }) {
   for (let number = 0; number < MISSED_KEYS; number++) await kv.put({ key: Buffer.from(`missed/${number}`) });

@@ -54,6 +54,7 @@ export const RELEASE_ONLY: readonly string[] = [
   "scenarios/add-standby",
   "scenarios/api-server-down",
   "scenarios/archive-gap",
+  "scenarios/archiver-down",
   "scenarios/damage-two",
   "scenarios/drain-nodes",
   "scenarios/issuer",
