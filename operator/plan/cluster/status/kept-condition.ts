@@ -12,6 +12,6 @@ export function keptCondition(observation: Observation): readonly Update[] {
   if (ordinals.length === 0) return [];
   const names = ordinals.map((ordinal) => claimName(observation.cluster.name, ordinal)).join(", ");
   const commands = ordinals.map((ordinal) => deleteDiskCommand(observation, ordinal)).join(" and ");
-  const message = `${names} could not be compared or backed up, and may hold the last copy of writes: to release a copy, run ${commands}`;
+  const message = `${names} may hold the last copy of writes: to release a copy, run ${commands}`;
   return [{ type: "VolumesKept", status: "True", reason: "CopyKept", message }];
 }

@@ -20,6 +20,7 @@ export function seedingStatus(observation: Observation, decision: Decision): See
   const failure = restoreFailure(observation, record.phase, decision);
   return {
     ...record,
+    ...(record.permit && record.phase === "Serve" && { permit: { ...record.permit, started: true } }),
     ...(replacement && { volumes: volumeRows(observation) }),
     ...(failure && { failure: { ...failure, message: truncateMessage(failure.message) } }),
   };

@@ -1,4 +1,4 @@
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { findCondition } from "../../../../../operator/types/condition.ts";
 import { etcdCluster, PLAIN } from "../../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "../scenarios.ts";
@@ -183,4 +183,59 @@ test.each([
   await play(...script);
   expect([isClusterHealthy(course.simulation), served()]).toEqual([true, history]);
   expect(course.simulation.trace).toContainEqual(expect.stringMatching(/-v2-upload is complete$/));
+});
+
+test.each([
+  ["Lost", "Serve", []],
+  ["Damaged", "Serve", []],
+  ["Lost", "Retire", [1, 2]],
+  ["Damaged", "Retire", [1, 2]],
+])("a restore whose seed is %s in the phase %s fails, and the next one works", async (fault, phase, kept) => {
+  await start(3);
+  await playUntil(phase, "restore");
+  await play(["failSeed", fault]);
+  const [{ status: failed }] = course.simulation.objects.list("restores");
+  expect(failed).toMatchObject({ phase: "Failed", message: expect.stringContaining("create another EtcdRestore") });
+  expect(moves.ordinals("x", true)).toEqual(kept);
+  await play(["restore"]);
+  expect([served(), status().voters]).toEqual([[1], 3]);
+});
+
+test("a second member has the new data before the last former volume is backed up", async () => {
+  await start(3);
+  const { jobs } = course.simulation.environment;
+  await playUntil("Retire", "restore");
+  const isReadingLast = () => status().seeding?.volumes[2].backup !== undefined;
+  await course.play("wait", [], undefined, isReadingLast);
+  const stalled = vi.spyOn(jobs, "step").mockReturnValue(undefined);
+  await play(["wait"]);
+  expect([status().voters, status().seeding.volumes[2].verdict]).toEqual([2, "Unknown"]);
+  stalled.mockRestore();
+  await play(["wait"]);
+  expect([status().voters, status().seeding, moves.ordinals("x", true)]).toEqual([3, undefined, []]);
+});
+
+test("a restore checks the first volume that is no kept copy", async () => {
+  await start(1);
+  await play(["breakVolume", 0], ["restore"]);
+  expect(moves.ordinals("x", true)).toEqual([0]);
+  const checkJob = () =>
+    course.simulation.objects.list("jobs").findLast(({ metadata }) => metadata.name.includes("restore-3"));
+  await course.play("restore", ["x"], undefined, checkJob);
+  expect(JSON.stringify(checkJob().spec.template.spec.volumes)).toContain("data-x-1");
+});
+
+test("a restore does not begin after a long pause, even if the operator was down meanwhile", async () => {
+  await start(1);
+  const { simulation } = course;
+  simulation.objects.patch("clusters", "x", { spec: { paused: true } });
+  await play(["restore", "First", "Discard"]);
+  const { clusterID } = status();
+  simulation.objects.patch("clusters", "x", { spec: { paused: false } });
+  simulation.clock.nowMs += 90 * 86_400_000;
+  await play(["wait"]);
+  expect([status().clusterID, simulation.objects.list("restores")[0].status.message]).toEqual([
+    clusterID,
+    expect.stringContaining("has not begun within a day"),
+  ]);
 });

@@ -1,4 +1,5 @@
 import { seededRandom } from "../../../../../server/base/prng.ts";
+import { MAX_REPLICAS } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import { PLAIN } from "../../../../support/operator/operator-objects.ts";
 import { createHealthyCluster } from "../scenarios.ts";
 import { Simulation } from "../simulation.ts";
@@ -58,7 +59,9 @@ export class ReplacementCourse extends DisasterCourse {
       await this.#interfere();
       await this.revive(this.#pick(["insist", "relent"]));
       if (this.#oneIn(2)) await this.undo();
-      if (episode + 1 < episodes) await this.play("releaseCopies", [this.site]);
+      // The next episode may find kept copies at any ordinal, as long as they leave room for the members.
+      const hasRoom = this.#replicas + 2 * this.moves.ordinals(this.site, true).length <= MAX_REPLICAS;
+      if (episode + 1 < episodes && (!hasRoom || this.#oneIn(3))) await this.play("releaseCopies", [this.site]);
     }
   }
 
@@ -72,6 +75,7 @@ export class ReplacementCourse extends DisasterCourse {
     for (let attempt = 0; attempt < MAX_ATTEMPTS && !isDone(); attempt++) {
       const isCopy = moves.condition(site, "RecoveryPossible").message.includes("a copy from before the failover");
       const request = [site, "Newest", isCopy ? undefined : "s"];
+      if (this.#isRestoreAdvised && (await this.play("restore", [site]))) continue;
       if ((await this.play(choice, [site])) || (await this.play("recoverFrom", request))) continue;
       const isStillRequested = (await this.play("withdraw", [site])) || (await this.play("cancelRestores"));
       if (!isStillRequested) await this.play(this.#isStandby ? "followAdvice" : "restore", [site]);
@@ -111,22 +115,33 @@ export class ReplacementCourse extends DisasterCourse {
     if (this.#isStandby) await this.play("loseSite", ["x"], 1);
     await this.play(this.#pick(["runOnly", "crashAllBut"]), [this.site, ...survivors]);
     if (this.#oneIn(4)) await this.play("loseDisk", [this.site, this.#ordinal()], 4);
+    if (this.#oneIn(2)) await this.play("lagBehindLog", [this.site], 2);
   }
 
-  #request(isRecovery) {
+  async #request(isRecovery) {
     if (!isRecovery) return this.play("restore", [this.site, this.#pick(SOURCES), this.#pick(REPLACED_DATA)], 1);
+    if (this.#oneIn(2) && (await this.#recoverAsAdvised())) return true;
     const store = this.#isStandby && this.#oneIn(3) ? undefined : "s";
     return this.play("recoverFrom", [this.site, this.#pick(["Any", "Newest", "Oldest"]), store], 1);
+  }
+
+  /** The operator accepts whatever request its status advises. */
+  async #recoverAsAdvised() {
+    if (!(await this.play("recoverAsAdvised", [this.site], 1))) return false;
+    const { reason, message } = this.moves.condition(this.site, "Ready");
+    if (reason === "RecoveryBlocked") throw this.#failure("advice", `the advised request is refused: ${message}`);
+    return true;
   }
 
   /** Clients write whenever the cluster serves, until a mishap strikes. */
   async #interfere() {
     const mishap = this.#pick(MISHAPS);
-    // Only a few rounds lie between the stop and the choice of the data.
-    const isAtStop = mishap === "breakStore" && this.#oneIn(2);
-    const isDue = () => isAtStop && this.moves.cluster(this.site).status.seeding?.phase === "Stop";
+    // Only a few rounds lie between the stop and the choice of the data, and between the seed's start and its service.
+    const phase =
+      mishap === "failSeed" ? this.#pick(["Serve", "Retire"]) : mishap === "breakStore" && this.#oneIn(2) && "Stop";
+    const isDue = () => this.moves.cluster(this.site).status.seeding?.phase === phase;
     for (
-      let round = isAtStop ? PROCEDURE_ROUNDS : this.#random.below(PROCEDURE_ROUNDS);
+      let round = phase ? 2 * PROCEDURE_ROUNDS : this.#random.below(PROCEDURE_ROUNDS);
       round > 0 && !isDue();
       round--
     ) {
@@ -134,6 +149,7 @@ export class ReplacementCourse extends DisasterCourse {
       await this.play("wait", [], 1);
     }
     if (mishap === "breakStore") await this.#breakStore(1);
+    else if (mishap === "failSeed") await this.play(mishap, [this.site, this.#pick(["Lost", "Damaged"])], 1);
     else await this.play(mishap, [this.site, this.#oneIn(2) ? 0 : this.#ordinal()], 1);
     await this.play("wait");
   }
@@ -150,12 +166,16 @@ export class ReplacementCourse extends DisasterCourse {
     return this.moves.cluster(this.site).spec.replicas;
   }
 
+  get #isRestoreAdvised() {
+    return /restore (a backup|EtcdBackup \S+) in place/.test(this.moves.condition(this.site, "Ready").message);
+  }
+
   get #isStandby() {
     return this.moves.cluster(this.site).status.partner?.role === "Standby";
   }
 
   #ordinal() {
-    return this.#random.below(this.#replicas);
+    return this.#pick(this.moves.ordinals(this.site));
   }
 
   #oneIn(count) {
@@ -174,4 +194,14 @@ const EVENTS = ["backUp", "toggleArchiver", "compact", "stopPod", "stopLeader", 
 const VOLUME_FAULTS = ["breakVolume", "tearLog", "corruptVolume"];
 const SOURCES = ["First", "First", "Latest", "Archive"];
 const REPLACED_DATA = ["Save", "Save", "Save", "SaveElsewhere", "Discard"];
-const MISHAPS = ["wait", "wait", "breakStore", "breakStore", "breakVolume", "loseDisk", "withdraw", "cancelRestores"];
+const MISHAPS = [
+  "wait",
+  "failSeed",
+  "failSeed",
+  "breakStore",
+  "breakStore",
+  "breakVolume",
+  "loseDisk",
+  "withdraw",
+  "cancelRestores",
+];

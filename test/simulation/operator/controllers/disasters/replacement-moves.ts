@@ -1,4 +1,5 @@
-import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
+import { parse } from "yaml";
+import { ANNOTATIONS, LABELS } from "../../../../../operator/types/names.ts";
 import { BUCKET, etcdBackup, etcdBackupStore, etcdRestore } from "../../../../support/operator/operator-objects.ts";
 import { DEFAULT_STORE } from "../simulated-stores.ts";
 import { DisasterMoves } from "./disaster-moves.ts";
@@ -61,6 +62,37 @@ export class ReplacementMoves extends DisasterMoves {
     await this.runOnly(name, ...ordinals);
   }
 
+  /** Makes the longest log of a cluster without a quorum the one with the lowest revision. */
+  lagBehindLog(name) {
+    const [disk] = this.#runningDisks(name).toSorted((a, b) => (b.history?.length ?? 0) - (a.history?.length ?? 0));
+    return (
+      !this.primaryOf(name) &&
+      disk?.history?.length > 1 &&
+      Object.assign(disk, { unappliedWrites: disk.history.length - 1 })
+    );
+  }
+
+  /** Takes the disk of a seed that has started, or damages its data. */
+  failSeed(name, fault) {
+    const { ordinal, permit, phase } = this.cluster(name).status.seeding ?? {};
+    if (!permit?.started && !["Serve", "Retire"].includes(phase)) return false;
+    if (fault === "Damaged")
+      return this.#changeDisk(name, ordinal, { isDamaged: true, refusesToStart: true, isUnreadable: true });
+    // The pod of a finished check would keep the claim.
+    const { objects } = this.#simulation;
+    for (const { metadata } of objects.list("jobs"))
+      if (metadata.labels[LABELS.component] === "check") objects.delete("jobs", metadata.name);
+    return this.loseDisk(name, ordinal);
+  }
+
+  /** Lists the ordinals that have a claim, with or without a kept copy. */
+  ordinals(name, isKept = false) {
+    const claims = this.claims(name).filter(
+      ({ metadata }) => isKept === !!metadata.annotations?.[ANNOTATIONS.keptCopy],
+    );
+    return claims.map(({ metadata }) => ordinalOf(metadata));
+  }
+
   /** Makes a volume unreadable for Jobs. */
   breakVolume(name, ordinal) {
     return this.#changeDisk(name, ordinal, { isUnreadable: true });
@@ -78,8 +110,8 @@ export class ReplacementMoves extends DisasterMoves {
 
   /** Deletes the kept copies, as their runbook says. */
   releaseCopies(name) {
-    const kept = this.claims(name).filter(({ metadata }) => metadata.annotations?.[ANNOTATIONS.keptCopy]);
-    for (const { metadata } of kept) this.loseDisk(name, ordinalOf(metadata));
+    const kept = this.ordinals(name, true);
+    for (const ordinal of kept) this.loseDisk(name, ordinal);
     return kept.length > 0;
   }
 
@@ -135,6 +167,15 @@ export class ReplacementMoves extends DisasterMoves {
     const member = { Newest: ranked[0]?.name, Oldest: ranked.at(-1)?.name }[choice] ?? null;
     const [storeRef, attempt] = [store === undefined ? null : { name: store }, (spec.recovery?.attempt ?? 0) + 1];
     return this.#patchRecovery(name, { member, insteadOf: null, quorumLostAt: status.quorumLostAt, storeRef, attempt });
+  }
+
+  /** Writes the request that the condition RecoveryPossible spells out. */
+  recoverAsAdvised(name) {
+    const [, advice] = /set spec\.recovery: (\{.*\})/.exec(this.condition(name, "RecoveryPossible").message) ?? [];
+    if (advice === undefined) return false;
+    const attempt = (this.cluster(name).spec.recovery?.attempt ?? 0) + 1;
+    const unset = { member: null, insteadOf: null, storeRef: null };
+    return this.#patchRecovery(name, { ...unset, ...parse(advice.replace("STORE", "s")), attempt });
   }
 
   /** Gives up the newer data that a blocked recovery names. */

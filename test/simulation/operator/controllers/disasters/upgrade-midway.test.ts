@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { LABELS } from "../../../../../operator/types/names.ts";
 import { etcdCluster, etcdRestore, PLAIN } from "../../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "../scenarios.ts";
@@ -64,6 +64,30 @@ test.each(PROCEDURES)("an upgrade from each earlier format finishes $name at eve
       await run(procedure, round, storeAsEarlier).catch((error) => {
         throw new Error(`after an upgrade from ${commit} in round ${round}`, { cause: error });
       });
+});
+
+test("outdated CRDs cost a stored restore nothing, and an event says to update them", async () => {
+  const simulation = await PROCEDURES[2].begin();
+  onTestFinished(() => simulation.stop());
+  const status = () => simulation.cluster().status;
+  while (status().seeding?.phase !== "Prepare") await simulation.runRound();
+  EARLIER_FORMATS.e8db7215(simulation, "x");
+  const { restoring } = status();
+  const { store } = simulation.kube;
+  const mergePatch = store.mergePatch.bind(store);
+  const pruning = vi.spyOn(store, "mergePatch").mockImplementation((target, body, writer) => {
+    const { cause, source, phase } = body.status?.seeding ?? {};
+    const pruned = body.status?.seeding && {
+      status: { ...body.status, seeding: JSON.parse(JSON.stringify({ cause, source, phase })) },
+    };
+    return mergePatch(target, { ...body, ...pruned }, writer);
+  });
+  await simulation.upgrade(simulation.platform.image);
+  for (let round = 0; round < 5; round++) await simulation.runRound();
+  expect(status().restoring).toEqual(restoring);
+  expect(simulation.objects.list("events").at(-1).note).toContain("apply the CRDs");
+  pruning.mockRestore();
+  await simulation.runUntil("x is healthy", () => !status().seeding && isClusterHealthy(simulation));
 });
 
 /** Runs a procedure, with an upgrade before the given round. Returns the rounds that begin with a new stored state. */
