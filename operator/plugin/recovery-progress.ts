@@ -18,7 +18,11 @@ export async function recoveryProgress(session: Session, original: EtcdCluster, 
   const { metadata, status: { clusterID, conditions, seeding } = {} } = current;
   const cause = cancellation(original, current, request);
   if (cause !== undefined) return canceledProgress(current, cause);
-  if (seeding?.phase === "Lost") return { state: "Failed", message: findCondition(conditions, "Ready")?.message ?? "" };
+  if (seeding?.phase === "Lost")
+    return {
+      state: "Failed",
+      message: `the first member of ${metadata.name} has failed: "kubectl kvorum status ${metadata.name}" shows the next step`,
+    };
   if (clusterID === undefined || clusterID === formerClusterId(original))
     return clusterProgress(current, FAILURE_REASONS, undefined);
   const refusal = (problem: string): Progress => ({

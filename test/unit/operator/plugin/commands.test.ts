@@ -651,6 +651,15 @@ describe("recover", () => {
     );
   });
 
+  test.each([
+    ["before its cluster has an ID", { seeding: { phase: "Lost" } }, "the first member of x has failed"],
+    ["afterwards", { ...recovered, quorumLostAt: "2026-11-02T00:00:00Z" }, "but refuses writes"],
+  ])("a recovery whose first member is lost %s is no success", async (_, status, text) => {
+    blockAfterStop();
+    reportAfterPatch(status);
+    expect((await run("recover x -y")).stderr).toContain(text);
+  });
+
   test("an amended recovery that is rolled back is no success", async () => {
     blockAfterStop();
     expect((await run("status x")).stdout).toMatch(/Seeding: +Recovery, in the phase Preserve/);
