@@ -48,6 +48,8 @@ export interface ClusterState {
   readonly selectsServing: boolean;
   /** How many pods must stay ready during evictions. */
   readonly minAvailable: number;
+  /** How many pods must stay for the last copies of the data, ready or not. */
+  readonly minAvailableForCopies: number;
   /** Whether a pod or the pod template uses the operator's ServiceAccount. */
   readonly usesManagedAccount?: boolean;
   readonly names: { readonly account: string; readonly budget: string };
@@ -175,7 +177,14 @@ export function buildClusterObjects(
 ): readonly DesiredObject[] {
   const services = [headlessService(cluster), clientService(cluster, state.selectsIncarnation, state.selectsServing)];
   const connection = connectionConfig(cluster, state.connection);
-  const budget = podDisruptionBudget(cluster, state.names.budget, state.minAvailable, state.settings.protectSurvivors);
+  const { names, minAvailable, minAvailableForCopies, settings } = state;
+  const budget = podDisruptionBudget(
+    cluster,
+    names.budget,
+    minAvailable,
+    settings.protectSurvivors,
+    minAvailableForCopies,
+  );
   const desiredStatefulSet = state.statefulSet && statefulSet(cluster, platform, state.statefulSet);
   return [
     ...desiredServiceAccount(cluster, state),

@@ -1,6 +1,7 @@
 import { secretText } from "../../certificates/secret-data.ts";
 import { keyText } from "../../kube/object-key.ts";
 import { votersToKeep } from "../../plan/cluster/disruption.ts";
+import type { LastCopies } from "../../plan/cluster/last-copies.ts";
 import type { Member, Pod } from "../../plan/cluster/observation.ts";
 import { claimSettings } from "../../resources/storage/member-claim.ts";
 import type { ExternalAddress } from "../../resources/network/external-addresses.ts";
@@ -37,6 +38,7 @@ export interface DesiredInputs extends Pick<ClusterState, "policyConfig"> {
   /** Undefined if the member list is unknown. */
   readonly members: readonly Member[] | undefined;
   readonly minAvailable: number | undefined;
+  readonly protectedCopies: LastCopies | undefined;
   /** The addresses at which clients outside Kubernetes reach the members. */
   readonly externalAddresses: readonly ExternalAddress[];
   /** The TLS mode with which clients can reach every member. */
@@ -71,6 +73,7 @@ export function desiredObjects(
     // While the voters are unknown, the disruption budget stays unchanged.
     minAvailable:
       minAvailable ?? Number(disruptionBudget?.spec?.minAvailable ?? votersToKeep(cluster.status?.voters ?? 0)),
+    minAvailableForCopies: inputs.protectedCopies?.minAvailable ?? 0,
     names,
     usesManagedAccount: usesManagedAccount(objects),
     selectsIncarnation: pods.every(

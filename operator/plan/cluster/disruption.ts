@@ -7,8 +7,8 @@ import { majority } from "./quorum.ts";
  * Computes `minAvailable` of the PodDisruptionBudget: the number of pods that must stay ready so that evictions never
  * break the quorum of a cluster with three or more voters.
  *
- * With one or two voters, one pod may always be evicted. Forbidding that would block the drain of the pod's node
- * forever, and the pod's data is safe on its volume. The cluster is then unavailable until the pod runs elsewhere.
+ * With one or two voters, one pod may be evicted, or the drain of its node would never end. The cluster is then
+ * unavailable until the pod runs elsewhere. `lastCopies` makes an exception for volumes that cannot follow their pods.
  *
  * The result also holds during a membership change, because the budget is written before the change's next step:
  * - A learner that is about to be promoted already counts as a voter.

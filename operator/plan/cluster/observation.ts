@@ -372,6 +372,8 @@ export interface Claim {
   readonly capacity?: string;
   /** The only node from which the volume can be used. Undefined if it has none, or if the volume was not read. */
   readonly node?: ObservedNode;
+  /** Whether the claim is bound to a volume that could not be read. */
+  readonly isVolumeUnknown?: boolean;
   /** The only zone in which the volume can be used. */
   readonly zone?: string;
   readonly unbound?: UnboundClaim;

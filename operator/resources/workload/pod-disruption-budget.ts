@@ -6,13 +6,14 @@ import { ownedMetadata } from "../owned-metadata.ts";
 /**
  * Builds the PodDisruptionBudget that allows an eviction only if `minAvailable` pods stay ready, or returns undefined
  * if the spec disables it. Learners and pods that are waiting to start a member are never ready, so every ready pod is
- * a voter.
+ * a voter. `minAvailableForCopies` protects the last copies of the data, so it also holds for pods that are not ready.
  */
 export function podDisruptionBudget(
   cluster: EtcdCluster,
   name: string,
   minAvailable: number,
   protectSurvivors: boolean,
+  minAvailableForCopies = 0,
 ): PodDisruptionBudget | undefined {
   const { metadata, spec } = cluster;
   if (spec.disruption.podDisruptionBudget === "None") return undefined;
@@ -21,8 +22,9 @@ export function podDisruptionBudget(
     kind: "PodDisruptionBudget",
     metadata: ownedMetadata(cluster, name),
     spec: {
-      minAvailable,
-      unhealthyPodEvictionPolicy: evictionPolicy(cluster, minAvailable, protectSurvivors),
+      minAvailable: Math.max(minAvailable, minAvailableForCopies),
+      unhealthyPodEvictionPolicy:
+        minAvailableForCopies > 0 ? "IfHealthyBudget" : evictionPolicy(cluster, minAvailable, protectSurvivors),
       selector: { matchLabels: memberSelector(metadata.name) },
     },
   };

@@ -7,7 +7,11 @@ import type { TestCase } from "../harness/test-case.ts";
 export const scenario: Scenario = {
   title: "8 members are refused, 0 hibernate the cluster, and 2 can be evicted one at a time",
   run: async (test) => {
-    const cluster = await test.createCluster("x", { replicas: 3 });
+    // With local volumes on one node, the budget would allow no eviction of two members.
+    const cluster = await test.createCluster("x", {
+      replicas: 3,
+      storage: { size: "1Gi", storageClassName: "roaming" },
+    });
     await cluster.waitUntilSettled(3);
     await refuseEight(test);
     await hibernateAndResume(test, cluster);

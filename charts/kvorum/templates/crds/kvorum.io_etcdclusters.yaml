@@ -1395,7 +1395,7 @@ spec:
                   properties:
                     podDisruptionBudget:
                       type: string
-                      description: Auto creates a PodDisruptionBudget. With three or more voters, it allows an eviction only if a majority remains. With one or two members, it always allows one eviction, so that nodes can be drained. None creates no budget.
+                      description: Auto creates a PodDisruptionBudget. With three or more voters, it allows an eviction only if a majority remains. With one or two members, it allows one eviction, unless the node may have the last copy of the data on a local volume. None creates no budget.
                       enum:
                         - Auto
                         - None
@@ -1409,7 +1409,7 @@ spec:
                       default: AlwaysAllow
                     protectSurvivors:
                       type: boolean
-                      description: Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum, or has at most one member without damaged data. If unset, status.protectSurvivors decides, which is true for a new cluster.
+                      description: Whether the budget blocks the eviction of the remaining members while a cluster of three or more voters has no quorum, or has at most one member without damaged data. If unset, status.protectSurvivors decides, which is true for a new cluster. Only an explicit false gives up the last copy on a local volume.
                 service:
                   type: object
                   description: The Service NAME-client, which routes clients to the members that are serving.

@@ -4,6 +4,7 @@ import type { NodeReader } from "../../../kube/node-reader.ts";
 import type { Cluster, ClusterObject, RecordedState, Observation, Pod } from "../../../plan/cluster/observation.ts";
 import type { Operation } from "../../../plan/cluster/operation.ts";
 import { readyPodsToKeep, readyPodsToKeepForDamage } from "../../../plan/cluster/disruption.ts";
+import { lastCopies, type LastCopies } from "../../../plan/cluster/last-copies.ts";
 import { refusalKey } from "../../../plan/cluster/refusal-backoff.ts";
 import type { QuorateObservation } from "../../../plan/cluster/quorum.ts";
 import type { Refusal } from "../../../plan/cluster/refusal.ts";
@@ -62,6 +63,8 @@ export interface Observed {
   readonly observation: Observation;
   readonly objects: ObjectsWithSecrets;
   readonly probes: readonly PodProbe[];
+  /** The copies that the PodDisruptionBudget protects from drains. */
+  readonly protectedCopies: LastCopies | undefined;
   /** The desired state of the cluster's objects. */
   readonly desiredResources: readonly DesiredObject[];
   /**
@@ -93,7 +96,7 @@ export interface ObserverTrackers {
 export async function observeCluster(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-  { refusals, authentication, nodes, prober, missing, ...podTrackers }: ObserverTrackers,
+  { refusals: tracker, authentication, nodes, prober, missing, ...podTrackers }: ObserverTrackers,
 ): Promise<Observed> {
   const objects = objectsWithSecrets(dependencies, cluster);
   const recorded = recordedState(cluster, objects);
@@ -116,22 +119,15 @@ export async function observeCluster(
   const statefulSet = observedStatefulSet(objects.statefulSet, cluster, objects.secrets.firstOrdinalWithoutCertificate);
   const nowMs = dependencies.clock.unixMs();
   const pods = observedPods(cluster, objects, probes, podTrackers, nowMs);
-  const minAvailable = members && budgetMinimum(cluster, objects, { pods, members, recorded });
   const externalAddresses = observeExternalAddresses(dependencies, cluster, objects);
   const tls = observedTls(dependencies, cluster, objects);
   const safeCluster = withoutUncheckedLimits(cluster, objects, change, { pods, members, problem });
-  const safeChange = safeCluster === cluster ? change : changeFor(safeCluster);
+  const templateChange = safeCluster === cluster ? change : changeFor(safeCluster);
   const { policy, policyConfig } = observePolicy(dependencies, cluster, objects);
-  const access = { externalAddresses, tlsMode: tls.mode };
-  const inputs = { ...access, minAvailable, policyConfig, templateChange: safeChange };
-  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, pods, members });
-  const { layout } = objects.secrets;
-  const objectStates = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
-  const settings = { ...clusterSettings(cluster, objects), outside: externalAddresses, tls };
-  const pinned = observePinnedImage(dependencies, cluster, probes);
+  const settings = { ...clusterSettings(cluster, objects), ...observePinnedImage(dependencies, cluster, probes) };
   const observation: Observation = {
     nowMs,
-    cluster: { ...settings, ...pinned, ...(auth && { auth }), ...(deletion && { deletion }) },
+    cluster: { ...settings, outside: externalAddresses, tls, ...(auth && { auth }), ...(deletion && { deletion }) },
     recorded,
     statefulSet: statefulSet && {
       ...statefulSet,
@@ -147,17 +143,31 @@ export async function observeCluster(
     ...(takeover && { takeOver: takeover.takeOver }),
     ...(observedPartner && { partner: observedPartner.partner }),
     ...(policy && { policy }),
-    objects: objectStates,
+    objects: [],
     orphanedObjects: orphanedObjects(dependencies, cluster).map(({ label }) => label),
-    refusals: refusals.current(cluster, nowMs, (key) => isRefusalObsolete(objectStates, key)),
+    refusals: [],
     ...(change?.cause === "Operator" && { upgrade: observeUpgrade(dependencies, cluster) }),
   };
   const located = await withNodes(nodes, objects, await withMountFailures(dependencies.client, objects, observation));
-  const checked = await withDryRuns(dependencies.client, cluster, objects, located);
+  // The budget depends on where the volumes are, so the objects and their refusals come last.
+  const protectedCopies = allowsLossByDrain(cluster) ? undefined : lastCopies(located);
+  const minAvailable = members && budgetMinimum(cluster, objects, { pods, members, recorded });
+  const inputs = { externalAddresses, tlsMode: tls.mode, minAvailable, protectedCopies, policyConfig, pods, members };
+  const desiredResources = desiredObjects(dependencies, safeCluster, objects, { ...inputs, templateChange });
+  const { layout } = objects.secrets;
+  const states = desiredResources.map((desired) => observeOwnedObject(dependencies, cluster, desired, layout));
+  const refusals = tracker.current(cluster, nowMs, (key) => isRefusalObsolete(states, key));
+  const checked = await withDryRuns(dependencies.client, cluster, objects, { ...located, objects: states, refusals });
   const preferredClient = () => (takeover ? sourceClient(takeover, pods) : observedPartner?.primaryClient);
   const effective =
     isAwaitingPartner(cluster) && observeSettings(dependencies, cluster, objects, primaryDefaults(checked));
-  return { observation: checked, objects: { ...objects, ...effective }, probes, desiredResources, preferredClient };
+  const details = { probes, protectedCopies, desiredResources, preferredClient };
+  return { observation: checked, objects: { ...objects, ...effective }, ...details };
+}
+
+/** Only the spec gives up the last copies. A stored cluster's default for `protectSurvivors` does not. */
+function allowsLossByDrain({ spec: { disruption } }: EtcdCluster): boolean {
+  return disruption.podDisruptionBudget === "None" || disruption.protectSurvivors === false;
 }
 
 function probePods(

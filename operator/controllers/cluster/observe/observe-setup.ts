@@ -10,7 +10,7 @@ import type { Observed } from "./observe-cluster.ts";
 export function observeSetup(
   { informers }: Pick<ControllerDependencies, "informers">,
   cluster: EtcdCluster,
-  { observation, objects }: Observed,
+  { observation, objects, protectedCopies }: Observed,
 ): Setup {
   const { metadata, spec } = cluster;
   const containers = objects.pods.flatMap(({ pod }) => pod.spec?.containers ?? []);
@@ -20,6 +20,8 @@ export function observeSetup(
     isAuthEnabled: observation.cluster.auth?.isEnabled === true,
     resources: containers.filter(({ name }) => name === MEMBER_CONTAINER).map(({ resources = {} }) => resources),
     volumeNodes: observation.claims.flatMap(({ node }) => node ?? []),
+    // A Kubernetes with one node has no other place for the data.
+    protectedCopies: observation.topology?.hasOneNode ? undefined : protectedCopies,
     schedules: informers.schedules.byIndex(BY_CLUSTER_REF, keyOf(cluster)).flatMap(({ spec: schedule }) => {
       const store = informers.stores.get(keyText({ namespace: metadata.namespace, name: schedule.storeRef.name }));
       return store && !schedule.suspend ? [{ ...schedule, store: store.spec }] : [];

@@ -26,6 +26,7 @@ export async function withNodes(
   const withVolumeNode = async (claim: Claim): Promise<Claim> => {
     const name = objects.claims.find(({ ordinal }) => ordinal === claim.ordinal)?.claim.spec?.volumeName;
     const volume = name ? await reader.volume(name, claim.uid) : undefined;
+    if (volume?.kind === "Unknown") return { ...claim, isVolumeUnknown: true };
     if (volume?.kind !== "Found") return claim;
     const { node, zone } = volume.value;
     const found = node && (await reader.nodeOfVolume(node, nodeNameAt(claim.ordinal), maxAgeMs));

@@ -80,17 +80,24 @@ async function setClusterFinalizer(
  * If the eviction is refused, a pod whose container is not running is deleted anyway. The budget protects nothing in
  * that case, and without a quorum it would forbid the restart that may fix the cluster. A pod is also deleted anyway if
  * its cluster is being deleted, or has stopped for a replacement of its data.
+ *
+ * A restart keeps the volume, so the protection of the last copies applies only while their node may be draining.
  */
 async function deletePod(
   { uid }: DeletePod,
-  { dependencies: { client }, objects, observation }: StepContext,
+  { dependencies: { client }, objects, observation, protectedCopies }: StepContext,
 ): Promise<NotYet | void> {
   const found = objects.pods.find(({ pod }) => pod.metadata.uid === uid);
   const refusal = found && (await evictPod(client, found.pod));
   if (!found || refusal === undefined) return;
   const { cluster, replacement, recorded } = observation;
   const isStopped = cluster.deletion !== undefined || (replacement !== undefined && recorded.clusterId === undefined);
-  if (podFailureReason(found.pod) === undefined && !isStopped)
+  const node = protectedCopies?.pods.find((pod) => pod.uid === uid)?.node;
+  if (!isStopped && node?.isCordoned)
+    return { cause: `the data may be lost with the cordoned node ${node.name}: run "kubectl uncordon ${node.name}"` };
+  const isReady = observation.pods.some((pod) => pod.uid === uid && pod.ready);
+  const isOnlyForCopies = protectedCopies && (!isReady || (recorded.voters ?? 0) <= 2);
+  if (podFailureReason(found.pod) === undefined && !isStopped && !isOnlyForCopies)
     return { cause: `the PodDisruptionBudget does not allow the eviction yet (${refusal})` };
   await deleteObject(client, podKind, found.pod, "same-object");
 }

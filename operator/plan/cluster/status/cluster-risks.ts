@@ -4,6 +4,7 @@ import type { Risk } from "../../../types/cluster/risks-schema.ts";
 import type { Settings } from "../../../types/cluster/settings-schema.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
 import type { EtcdBackupStoreSpec } from "../../../types/store/etcd-backup-store.ts";
+import type { LastCopies } from "../last-copies.ts";
 import type { ObservedNode } from "../observed-node.ts";
 
 type Quantities = Readonly<Record<string, number | string>>;
@@ -17,6 +18,8 @@ export interface Setup {
   readonly resources: readonly { readonly requests?: Quantities; readonly limits?: Quantities }[];
   /** The nodes that the members' volumes are tied to. */
   readonly volumeNodes: readonly ObservedNode[];
+  /** The copies that the PodDisruptionBudget protects from drains. */
+  readonly protectedCopies: LastCopies | undefined;
   /** The cluster's schedules that are not suspended and whose store exists. */
   readonly schedules: readonly (EtcdBackupScheduleSpec & { readonly store: EtcdBackupStoreSpec })[];
 }
@@ -29,6 +32,7 @@ const RULES: Readonly<Record<string, (setup: Setup) => string | false>> = {
   NoBackupSchedule: ({ schedules }) =>
     schedules.length === 0 &&
     "no schedule takes backups: create an EtcdBackupSchedule and its store, or set its spec.suspend to false",
+  DrainBlocked: ({ protectedCopies }) => protectedCopies !== undefined && drainMessage(protectedCopies),
   BackupsOnVolume: ({ schedules }) =>
     schedules.length > 0 &&
     schedules.every(({ store }) => store.persistentVolumeClaim) &&
@@ -113,4 +117,11 @@ export function clusterRisks(setup: Setup): readonly Risk[] {
     const message = rule(setup);
     return message === false ? [] : [{ reason, message }];
   });
+}
+
+function drainMessage({ blockedNodes, pods }: LastCopies): string | false {
+  if (blockedNodes.length === 0) return false;
+  const move = "run members on other nodes, with a spec.replicas of 3";
+  const stop = `if the volumes outlast the drain, run "kubectl delete pod ${pods.map(({ name }) => name).join(" ")}" during it`;
+  return `a drain of ${blockedNodes.join(" or ")} waits, because the data may be lost with the node: ${move}; ${stop}; to allow every drain, set spec.disruption.podDisruptionBudget to None`;
 }

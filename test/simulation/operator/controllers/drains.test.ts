@@ -1,6 +1,7 @@
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
+import { NODE_ROLE } from "../../../support/kubernetes/chart-role.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { evict } from "../../../support/fake-kube/eviction.ts";
 import { StatusError } from "../../../support/fake-kube/object-store.ts";
@@ -36,19 +37,24 @@ function drainAll(): Set<string> {
   const remaining = new Set(simulation.objects.list("pods").map(({ metadata }) => metadata.uid));
   simulation.disturb = () => {
     for (const { metadata } of simulation.objects.list("pods")) {
-      if (!remaining.has(metadata.uid)) continue;
-      const pod = { resource: "v1/pods", apiVersion: "v1", namespace: NAMESPACE, name: metadata.name };
-      try {
-        evict(simulation.kube.store, { ...pod, subresource: "eviction" }, {});
-        remaining.delete(metadata.uid);
-      } catch (error) {
-        if (!(error instanceof StatusError) || error.code !== 429) throw error;
-      }
+      if (remaining.has(metadata.uid) && tryEviction(metadata.name)) remaining.delete(metadata.uid);
     }
     const existing = new Set(simulation.objects.list("pods").map(({ metadata }) => metadata.uid));
     for (const uid of remaining) if (!existing.has(uid)) remaining.delete(uid);
   };
   return remaining;
+}
+
+/** Returns whether the budget has allowed the eviction. */
+function tryEviction(name: string): boolean {
+  const pod = { resource: "v1/pods", apiVersion: "v1", namespace: NAMESPACE, name };
+  try {
+    evict(simulation.kube.store, { ...pod, subresource: "eviction" }, {});
+    return true;
+  } catch (error) {
+    if (!(error instanceof StatusError) || error.code !== 429) throw error;
+    return false;
+  }
 }
 
 // After every event, the simulation checks that a cluster of three or more voters still has its quorum.
@@ -112,4 +118,90 @@ test("the claims get Argo CD's annotations against pruning without a restart, an
   await simulation.settle({});
   expect(claim()?.annotations).toMatchObject({ [sync]: "Prune=confirm", [compare]: "IgnoreExtraneous" });
   expect(simulation.environment.podsCreated).toBe(1);
+});
+
+const drainRisk = (): string | undefined =>
+  simulation.cluster().status?.risks?.find(({ reason }) => reason === "DrainBlocked")?.message;
+
+async function createOnNodes(replicas: number, allowsSharing = false): Promise<void> {
+  const { nodes } = simulation.environment;
+  nodes.allowsSharing = allowsSharing;
+  for (const name of ["n0", "n1", "n2", "n3"]) nodes.add(name, "a");
+  await createCluster(replicas);
+  // As in a cluster from before that default.
+  simulation.objects.setStatus("clusters", "x", { protectSurvivors: null });
+  await simulation.settle();
+}
+
+/** Cordons the nodes, and tries to evict their pods until nothing changes. Returns the pods that remain there. */
+async function drain(...names: readonly string[]): Promise<readonly string[]> {
+  const remaining = (): readonly string[] =>
+    simulation.objects
+      .list("pods")
+      .flatMap(({ metadata, spec }) => (names.includes(spec.nodeName) ? metadata.name : []));
+  for (const name of names) simulation.environment.nodes.cordon(name);
+  simulation.disturb = () => remaining().forEach(tryEviction);
+  remaining().forEach(tryEviction);
+  await simulation.settle();
+  return remaining();
+}
+
+describe("the last copy of the data", () => {
+  test.each([
+    ["three replicas", 3, () => simulation.objects.patch("clusters", "x", { spec: { replicas: 3 } })],
+    ["the deletion of the pod", 1, () => simulation.objects.delete("pods", "x-0")],
+    [
+      "None",
+      1,
+      () => simulation.objects.patch("clusters", "x", { spec: { disruption: { podDisruptionBudget: "None" } } }),
+    ],
+  ])("blocks the drain of a sole member's node, until the advice of %s is followed", async (_, voters, follow) => {
+    await createOnNodes(1);
+    expect(await drain("n0")).toEqual(["x-0"]);
+    expect(drainRisk()).toMatch(/drain of n0 waits.*spec.replicas of 3.*delete pod x-0.*podDisruptionBudget to None/);
+    follow();
+    await simulation.settle();
+    expect([await drain("n0"), drainRisk(), simulation.cluster().status?.voters]).toEqual([[], undefined, voters]);
+  });
+
+  test.each([1, 3])("is protected while none of %i members on its node is ready", async (size) => {
+    await createOnNodes(size, true);
+    simulation.lostIncarnation = incarnationOf(simulation.cluster());
+    await simulation.settle({ image: { repository: `localhost/${BAD_IMAGE}` } });
+    for (const { metadata } of simulation.objects.list("pods")) simulation.objects.delete("pods", metadata.name);
+    await simulation.settle();
+    expect(simulation.cluster().status?.readyReplicas).toBe(0);
+    expect(await drain("n0")).toHaveLength(size);
+    // The restart with a working image would end the drain.
+    await simulation.settle({ image: { repository: null } });
+    expect(await drain("n0")).toHaveLength(size);
+  });
+
+  test("keeps both members of one node serving", async () => {
+    await createOnNodes(2, true);
+    expect([await drain("n0"), isHealthy(2)]).toEqual([["x-0", "x-1"], true]);
+  });
+
+  test("stays when the nodes of two members are drained at once", async () => {
+    await createOnNodes(2);
+    const node = simulation.environment.nodes.of("x-1");
+    expect(await drain("n0", "n1")).toEqual(["x-1"]);
+    expect(drainRisk()).toContain(`drain of ${node} waits`);
+  });
+
+  test.each([
+    ["does not block a drain if its volume can move", false, []],
+    ["blocks a drain if the operator may not read its volume", true, ["x-0"]],
+  ])("%s", async (_, isForbidden, remaining) => {
+    simulation.environment.nodes.volumesTiedTo = "Zone";
+    if (isForbidden) for (const permission of NODE_ROLE) simulation.kube.deniedPermissions.add(permission);
+    await createOnNodes(1);
+    expect(await drain("n0")).toEqual(remaining);
+  });
+
+  test.each([1, 2])("does not block the rollout of %i members on one node", async (size) => {
+    await createOnNodes(size, true);
+    await simulation.settle({ server: { snapshotCount: 20_000 } });
+    expect([simulation.environment.podsCreated, isHealthy(size)]).toEqual([2 * size, true]);
+  });
 });

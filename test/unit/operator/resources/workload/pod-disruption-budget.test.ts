@@ -32,3 +32,14 @@ test.each([
   const budget = podDisruptionBudget(etcdCluster(), "x-kvorum", minAvailable, protectSurvivors);
   expect(budget?.spec.unhealthyPodEvictionPolicy).toBe(policy);
 });
+
+test.each([
+  [0, 1],
+  [2, 2],
+])(
+  "with the last copy at stake, minAvailable %i becomes %i, also for pods that are not ready",
+  (forQuorum, minAvailable) => {
+    const budget = podDisruptionBudget(etcdCluster(), "x-kvorum", forQuorum, false, 1);
+    expect(budget?.spec).toMatchObject({ minAvailable, unhealthyPodEvictionPolicy: "IfHealthyBudget" });
+  },
+);
