@@ -90,7 +90,7 @@ async function receivedSnapshots({ sites }) {
     .join();
 }
 
-/** The old site is only cut off, which is the dangerous case. It returns before anyone could stop its members. */
+/** The old site is only cut off, which is the dangerous case. It returns before a person could stop its members. */
 async function failOver(two) {
   const { test } = two;
   const refusal = await two.follow("Rejoin as the standby").catch(String);
@@ -114,8 +114,7 @@ async function failOver(two) {
   const stale = await read(moved, { revision: header.revision }).catch(String);
   test.check(String(stale).includes("compacted"), "a client with a cache must list again");
   const { errors, summary } = await writeDuring(put(moved), async () => {
-    for (const name of ["east", "west"]) await two.waitForReason(name, "StandbyInSync", "TwoPrimaries");
-    test.check(String((await read(old)).kvs[0].value) === "lost", "no write reaches the old site after its return");
+    await two.waitForReason("east", "Available", "Fenced");
     await two.follow("Fail over");
     await two.follow("Rejoin as the standby");
   });

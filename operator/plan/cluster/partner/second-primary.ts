@@ -7,21 +7,24 @@ import type { Observation } from "../observation.ts";
 import { hasServingQuorum, mayHaveQuorum } from "../quorum.ts";
 import { replacedMessage } from "./fence.ts";
 import { dependsOnPartner, partnerPrimary, type PartnerPod } from "./observed-partner.ts";
-import { successorOf } from "./successor.ts";
+import { isBehindSuccessor, successorOf } from "./successor.ts";
 
 /**
  * Keeps a site from becoming a second primary. Every decision passes this guard, so it covers the bootstrap, an adoption,
- * a recovery, an in-place restore and the resumption of stopped voters, and also the advice to begin any of them.
+ * a recovery, an in-place restore and the resumption of stopped voters, and also the advice to begin any of them. It stops
+ * a replaced site that still serves.
  */
 export function unlessSecondPrimary(observation: Observation, decision: Decision): Decision {
   const message = secondPrimaryMessage(observation);
   if (message === undefined) return withBlindSpot(observation, decision);
-  const { statefulSet, recorded } = observation;
-  const reason = refusalReason(observation, decision);
+  const mustStop = isReplacedPrimary(observation) && isBehindSuccessor(observation);
+  const reason =
+    refusalReason(observation, decision) ?? (mustStop && isRunning(observation) ? "PartnerIsPrimary" : undefined);
   if (reason === undefined) return decision;
   // Voters start on their own volumes without a permit, so a replaced site that has stopped must have no pods.
-  const mayStart = (statefulSet?.replicas ?? 0) > 0 && isReplacedPrimary(observation) && !mayHaveQuorum(observation);
-  if (!mayStart) return wait(reason, message, RETRY_MS.pod, recorded.operation);
+  const mayStart = isReplacedPrimary(observation) && !mayHaveQuorum(observation);
+  if (!isRunning(observation) || !(mustStop || mayStart))
+    return wait(reason, message, RETRY_MS.pod, observation.recorded.operation);
   return act({ kind: "ScaleStatefulSet", replicas: 0 }, reason, message);
 }
 
@@ -51,6 +54,10 @@ export function blindSpot({ partner }: Observation): readonly string[] {
   return [`The operator cannot see ${partner.name}, so first make sure that it is not serving as the primary`];
 }
 
+function isRunning({ statefulSet }: Observation): boolean {
+  return (statefulSet?.replicas ?? 0) > 0;
+}
+
 function isReplacedPrimary(observation: Observation): boolean {
   const { recorded, partner } = observation;
   return recorded.clusterId !== undefined && partner?.role !== "Standby" && successorOf(observation) !== undefined;
@@ -73,7 +80,8 @@ function refusalReason(observation: Observation, { step, advisesStart }: Decisio
   if (recorded.clusterId === undefined) return advisesStart && !wasStandby ? "PartnerIsPrimary" : undefined;
   // A partner without a quorum is more likely the site that was given up, and must not hold up this one's repairs.
   const isBesidePrimary = !dependsOnPartner(observation) && partnerPrimary(observation)?.running?.healthy === true;
-  const isStopped = !hasServingQuorum(observation) && cluster.desired > 0;
+  // Pods serve for some seconds after the StatefulSet has given them up.
+  const isStopped = !(isRunning(observation) && hasServingQuorum(observation)) && cluster.desired > 0;
   return isStopped && (isBesidePrimary || isReplacedPrimary(observation)) ? "PartnerIsPrimary" : undefined;
 }
 

@@ -2,6 +2,7 @@ import type { RunningMember } from "../../../types/cluster/running-member.ts";
 import type { HexId } from "../../../types/hex-id.ts";
 import { REVISION_BUMP, SUCCESSOR_BUMP } from "../../../types/restore/restored-marker.ts";
 import type { Claim, Observation } from "../observation.ts";
+import { runningProcesses } from "../running-processes.ts";
 import { isPaired, partnerPrimary, respondingPartners } from "./observed-partner.ts";
 
 /**
@@ -45,6 +46,15 @@ export function overriddenSuccessor(observation: Observation): HexId | undefined
   return !hasJumped && markedSuccessor(observation) === cluster.ignoredSuccessor ? cluster.ignoredSuccessor : undefined;
 }
 
+/**
+ * Checks whether the successor serves, with a revision that has jumped above this site's. After restores, each site can take
+ * the other for its successor. Only one of them can be that far behind, so they never stop each other.
+ */
+export function isBehindSuccessor(observation: Observation): boolean {
+  const rival = partnerPrimary(observation)?.running;
+  return rival?.healthy === true && rival.clusterId === successorOf(observation) && isFarAhead(observation, rival);
+}
+
 /** Returns the highest revision that this site's clients may have seen, here or on a successor. */
 export function seenRevision(observation: Observation): number {
   const { highestRevision = 0 } = observation.recorded;
@@ -67,10 +77,13 @@ function isSuccessor(observation: Observation, rival: RunningMember): boolean {
   // A claim may have no role, as one from before the pair. During an adoption, or a replacement of
   // the data, which raises this site's revision too, any serving partner then counts as the successor. In a running
   // site, only a failover explains a revision so far above this site's.
-  const hasFailedOver = role
-    ? role === "Standby"
-    : recorded.clusterId === undefined || rival.revision > (recorded.highestRevision ?? 0) + REVISION_BUMP / 2;
+  const hasFailedOver = role ? role === "Standby" : recorded.clusterId === undefined || isFarAhead(observation, rival);
   return holdsVoters && hasFailedOver;
+}
+
+function isFarAhead({ recorded, pods }: Observation, rival: RunningMember): boolean {
+  const own = Math.max(recorded.highestRevision ?? 0, ...runningProcesses(pods).map(({ revision }) => revision));
+  return rival.revision > own + REVISION_BUMP / 2;
 }
 
 /** Checks whether a member in the other site has just served a read as part of this site's cluster. */

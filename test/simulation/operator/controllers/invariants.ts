@@ -1,4 +1,4 @@
-import { isTrue } from "../../../../operator/types/condition.ts";
+import { findCondition, isTrue } from "../../../../operator/types/condition.ts";
 import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
 import { ordinalOfPeerUrl } from "../../../../operator/types/names.ts";
@@ -32,6 +32,8 @@ export function checkMembershipInvariants({
       isTrue(status?.conditions, "Hibernated") ||
       metadata.deletionTimestamp !== undefined ||
       status?.seeding?.request !== undefined ||
+      // A replaced site stops itself.
+      findCondition(status?.conditions, "Ready")?.reason === "PartnerIsPrimary" ||
       // Adopted members start in any order.
       (spec.bootstrap?.adopt !== undefined && status?.clusterID === undefined) ||
       ["Hibernate", "Resume", "Delete"].includes(status?.operation?.type ?? "");

@@ -152,14 +152,14 @@ test("a switchover waits for equal settings and a healthy primary, and its numbe
   expect([raft.switchovers, raft.membersCreated, podsOf(raft.voters)]).toEqual([2, 6, "x-0,x-1,x-2"]);
 });
 
-test("after a failover, both sites report the other's return, and the old one rejoins from its manifest", async () => {
+test("after a failover, the old primary stops at its return, and rejoins from its manifest", async () => {
   await createSites({ replicas: 2 });
   raft.isCut = true;
   await failOver("y");
   expect(condition("y", "RecoveryPossible").message).toContain("last level with the primary at 2026-");
   await waitUntilHealthy("y");
   raft.isCut = false;
-  for (const name of ["x", "y"]) await waitForReason(name, "StandbyInSync", "TwoPrimaries");
+  await waitForReason("x", "Available", "Fenced");
   await deleteSite(simulation, "x");
   // The new cluster has had no switchover, as after the restore of an old backup.
   createSite(simulation, "x", { ...ONE, partner: { ...partnerOf("x"), switchover: 1 } });

@@ -104,9 +104,29 @@ test("a primary without a quorum is stopped, and does not restore, after its sta
   expect([reasonOf("x", "Ready"), moves.primaryOf("x")]).toEqual(["RestoreBlocked", undefined]);
 });
 
-test("both sites report two primaries once the link returns after a failover", async () => {
+test("the old primary stops once the link returns after a failover, and can then be fenced and rejoin", async () => {
+  const claims = claimUids("x");
   await play(...FAIL_OVER, ["toggleLink"]);
+  expect([moves.primaryOf("x"), reasonOf("x", "Available"), claimUids("x")]).toEqual([undefined, "Fenced", claims]);
+  expect([reasonOf("x", "Ready"), reasonOf("y", "Available")]).toEqual(["PartnerIsPrimary", "ClusterAvailable"]);
+  expect(["x", "y"].map((name) => reasonOf(name, "StandbyInSync"))).not.toContain("TwoPrimaries");
+  await play(["toggleLink"], ["toggleLink"], ["toggleFence", "x"]);
+  expect([moves.primaryOf("x"), moves.condition("x", "Paused").status]).toEqual([undefined, "True"]);
+  await play(["loseSite", "x"], ["applyManifest", "x"]);
+  expect([rolesOf(course.simulation), reasonOf("x", "StandbyInSync")]).toEqual(["Standby,Primary", "InSync"]);
+});
+
+test("both sites report two primaries if the old one ignores its successor", async () => {
+  await play(...FAIL_OVER);
+  await play(["ignoreSuccessor", "x", moves.cluster("y").status.clusterID], ["toggleLink"]);
   expect(["x", "y"].map((name) => reasonOf(name, "StandbyInSync"))).toEqual(["TwoPrimaries", "TwoPrimaries"]);
+});
+
+test("of two sites that take each other for their successor, one stops", async () => {
+  await play(["switchOver", "y"], ["toggleLink"], ["restoreVolumes", "x", AFTER_JOIN], ["adopt", "x"]);
+  await play(["restoreInPlace", "x"], ["toggleLink"]);
+  expect(["x", "y"].map((name) => successorsOf(name)[0])).not.toContain(undefined);
+  expect(["x", "y"].filter((name) => moves.primaryOf(name))).toHaveLength(1);
 });
 
 test("a failover whose pods have stopped is canceled once the primary is back, and does not resume at the next cut", async () => {
@@ -152,14 +172,7 @@ test.each([
 );
 
 test("the new primary restarts after it has seen the old one serve, and the old one does not", async () => {
-  await play(
-    ...FAIL_OVER,
-    ["toggleLink"],
-    ["stopPods", "y"],
-    ["stopPods", "x"],
-    ["startPods", "x"],
-    ["startPods", "y"],
-  );
+  await play(...FAIL_OVER, ["toggleLink"], ["stopPods", "y"], ["startPods", "y"]);
   expect([moves.primaryOf("x"), isClusterHealthy(course.simulation, "y")]).toEqual([undefined, true]);
 });
 
@@ -197,7 +210,7 @@ test("a failover keeps a volume that the adoption has not reached, and the clust
 
 test("the old primary finds a successor whose only responding member is new to it", async () => {
   await play(["silencePod", "y", 1], ...FAIL_OVER, ["silencePod", "y", 0], ["toggleLink"]);
-  expect(reasonOf("x", "StandbyInSync")).toBe("TwoPrimaries");
+  expect(reasonOf("x", "Available")).toBe("Fenced");
 });
 
 test("neither a switchover nor a rejoin leaves a site marked as replaced", async () => {
@@ -206,7 +219,7 @@ test("neither a switchover nor a rejoin leaves a site marked as replaced", async
 });
 
 test("an old primary that is kept is no longer replaced once the other site follows it", async () => {
-  await play(...FAIL_OVER, ["toggleLink"]);
+  await play(...FAIL_OVER, ["restoreInPlace", "x"], ["toggleLink"]);
   expect(reasonOf("x", "Degraded")).toBe("PartnerIsPrimary");
   await play(["loseSite", "y"], ["applyManifest", "y"]);
   expect([rolesOf(course.simulation), ...successorsOf("x")].join("")).toBe("Primary,Standby");

@@ -15,6 +15,9 @@ export class DisasterRules {
   #standbyDisks = new Map();
   #replicas = new Map();
   #roundsWrong = new Map();
+  /** The sites that served in the last round, and those that their operators have stopped while they served. */
+  #serving = [];
+  #selfStopped = new Set();
   #brokenByPermit;
   #copies;
   #successors;
@@ -43,6 +46,7 @@ export class DisasterRules {
     if (this.#brokenByPermit) throw this.#brokenByPermit;
     this.#copies.check();
     this.#successors.check();
+    this.#checkStops();
     for (const name of SITES) {
       this.#checkVolumes(name);
       this.#checkResume(name);
@@ -74,6 +78,17 @@ export class DisasterRules {
       const isRemoved = this.#moves.primaryOf(otherSite(name))?.removed.includes(disk.memberId);
       if (!isRemoved || disk.isDiverged) throw new BrokenRule("volume", `the operator deletes ${metadata.name}`);
     }
+  }
+
+  #checkStops() {
+    for (const name of SITES) {
+      const isStopped = this.#simulation.objects.find("statefulSets", name)?.spec.replicas === 0;
+      if (!isStopped || this.#moves.condition(name, "Ready")?.reason !== "PartnerIsPrimary")
+        this.#selfStopped.delete(name);
+      else if (this.#serving.includes(name)) this.#selfStopped.add(name);
+    }
+    this.#serving = SITES.filter((name) => this.#moves.primaryOf(name));
+    if (this.#selfStopped.size === SITES.length) throw new BrokenRule("successor", "the sites have stopped each other");
   }
 
   /** Voters start on their own volumes without a permit, so the operator must not give them pods. */

@@ -49,11 +49,10 @@ test("an adoption that is withdrawn before the cluster ID is recorded waits, and
   expectAdopted();
 });
 
-test("a site that serves in the middle of an adoption reports two primaries when the link returns", async () => {
+test("a site that serves in the middle of an adoption stops when the link returns", async () => {
   await play("toggleLink");
   await play("followAdvice", ["y"]);
   await adoptUntil(() => moves.primaryOf("x"));
   await play("toggleLink");
-  const reasons = ["x", "y"].map((name) => moves.condition(name, "StandbyInSync").reason);
-  expect(reasons).toEqual(["TwoPrimaries", "TwoPrimaries"]);
+  expect([moves.primaryOf("x"), moves.condition("x", "Ready").reason]).toEqual([undefined, "PartnerIsPrimary"]);
 });

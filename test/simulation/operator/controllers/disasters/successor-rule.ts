@@ -2,7 +2,7 @@ import { BrokenRule, GRACE_ROUNDS } from "./broken-rule.ts";
 import { otherSite, SITES } from "./disaster-moves.ts";
 
 /**
- * Checks that a stopped site that has ever seen its successor does not serve as a primary again on the same volumes,
+ * Checks that a site stops when it sees its successor serve, and does not serve as a primary again on the same volumes
  * until the other site follows it. If both sites fail over during one cut of the link, neither is the other's successor.
  */
 export class SuccessorRule {
@@ -42,6 +42,10 @@ export class SuccessorRule {
       const isOnOldVolume = this.#moves.disks(name).some((disk) => disk.raft === raft && replaced.disks.includes(disk));
       if (raft && isOnOldVolume && this.#roundsStopped.get(name) > GRACE_ROUNDS)
         throw new BrokenRule("successor", `${name} serves again, although it has seen its successor`);
+      const mustStop = isSeen && raft?.clusterId === replaced.clusterId && isOnOldVolume && !cluster.spec.paused;
+      replaced.roundsBeside = mustStop ? (replaced.roundsBeside ?? 0) + 1 : 0;
+      if (replaced.roundsBeside > GRACE_ROUNDS)
+        throw new BrokenRule("successor", `${name} still serves, although it sees its successor`);
       this.#roundsStopped.set(name, raft || !hasSeen ? 0 : (this.#roundsStopped.get(name) ?? 0) + 1);
     }
   }

@@ -4,7 +4,16 @@ import { partnerPrimary } from "../../../../../../operator/plan/cluster/partner/
 import { unlessSecondPrimary } from "../../../../../../operator/plan/cluster/partner/second-primary.ts";
 import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import { withVerdict, claim, observed, pod, unreachable, replacing, restoreRequested } from "../../observed.ts";
+import {
+  withVerdict,
+  claim,
+  observed,
+  pod,
+  running,
+  unreachable,
+  replacing,
+  restoreRequested,
+} from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE, stoppedPrimary } from "./sites.ts";
 
 const FOLLOWED = { partnerRole: "Standby" };
@@ -126,6 +135,32 @@ describe("while its successor is out of sight, a replaced site", () => {
     expect(plan(serving).step.kind).toBe("None");
     const silent = (ready) => ({ ...serving, members: undefined, pods: [unreachable(0, { ready })] });
     expect([plan(silent(true)).step.kind, plan(silent(false)).step]).toEqual(["Wait", { ...RESUME, replicas: 0 }]);
+  });
+});
+
+const JUMPED = { clusterId: "c2", revision: 1e9 };
+const servingBeside = (rival, overrides = {}) =>
+  observed(1, { claims: [claim(0, REPLACED)], partner: partner("Primary", [partnerPod(0, rival)]), ...overrides });
+
+describe("a replaced site that serves", () => {
+  test("stops once it sees its successor serve", () => {
+    expect(plan(servingBeside(JUMPED))).toMatchObject({ step: { ...RESUME, replicas: 0 }, reason: "PartnerIsPrimary" });
+  });
+
+  test("does not get its stopping pods back if the link fails again", () => {
+    const serving = servingBeside(undefined);
+    expect(plan({ ...serving, statefulSet: { ...serving.statefulSet, replicas: 0 } }).step.kind).toBe("Wait");
+  });
+
+  test.each([
+    ["the successor has no quorum", servingBeside({ ...JUMPED, healthy: false })],
+    ["spec.ignoreSuccessor names it", servingBeside(JUMPED, { cluster: { ignoredSuccessor: "c2" } })],
+    [
+      "it may be the other's successor too",
+      servingBeside(JUMPED, { pods: [pod(0, { process: running(0, { revision: 9e8 }) })] }),
+    ],
+  ])("continues if %s", (_, observation) => {
+    expect(plan(observation).step.kind).toBe("None");
   });
 });
 
