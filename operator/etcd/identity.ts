@@ -59,6 +59,7 @@ export interface Identity extends FaultReport, ProgressReport {
   readonly promotion?: PromotionReport;
   readonly policy?: PolicyReport;
   readonly holdsClients?: true;
+  readonly holdsUntilJump?: true;
   readonly peerChecks?: readonly PeerCheck[];
 }
 
@@ -202,6 +203,7 @@ function parseIdentity(text: string): Identity | undefined {
     ...(Array.isArray(peerChecks) && { peerChecks: peerChecks.filter(isPeerCheck) }),
     ...(site && { site }),
     ...(fields.holdsClients === true && { holdsClients: true }),
+    ...(fields.holdsUntilJump === true && { holdsUntilJump: true }),
     ...(isPromotionReport(fields.promotion) && { promotion: fields.promotion }),
     ...parseKeptReport(fields.operatorReport),
     ...parseCompactionHold(fields),

@@ -31,7 +31,7 @@ import { unlessLastCopy } from "./cluster/storage/volume-deletion.ts";
 import { type ActiveMode, type Mode, modeOf } from "./cluster/mode.ts";
 import { beginRecovery } from "./cluster/seeding/begin-recovery.ts";
 import { beginRestore, supersedeReplacement } from "./cluster/seeding/begin-restore.ts";
-import { outrunSuccessor } from "./cluster/seeding/outrun-successor.ts";
+import { holdUntilJump, outrunSuccessor } from "./cluster/seeding/outrun-successor.ts";
 import { planSeeding } from "./cluster/seeding/plan-seeding.ts";
 import { regainQuorum, waitForQuorum } from "./cluster/membership/quorum-lost.ts";
 import { seedingOf } from "./cluster/seeding/phases.ts";
@@ -83,7 +83,7 @@ function planActive(observation: Observation, mode: ActiveMode): Decision {
     case "TakingOver":
       return takeOver(observation, mode.request);
     case "Adopting":
-      return blockOnClusterIdMismatch(observation) ?? adopt(observation);
+      return blockOnClusterIdMismatch(observation) ?? holdUntilJump(observation) ?? adopt(observation);
     case "JoiningPartner":
       // One site of a new pair creates the cluster.
       return (
@@ -104,6 +104,7 @@ function planMember(observation: Observation): Decision {
   return (
     blockOnClusterIdMismatch(observation) ??
     planAdmitClients(observation) ??
+    holdUntilJump(observation) ??
     finishAdoption(observation) ??
     outrunSuccessor(observation) ??
     followPartner(observation) ??

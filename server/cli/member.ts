@@ -67,6 +67,7 @@ interface SupervisedMember {
   readonly healthUrl: ServerUrl | undefined;
   /** The peer URLs that the pod tests while it waits for a permit. */
   readonly checkedPeerUrls: readonly string[] | undefined;
+  readonly holdsUntilJump: boolean;
 }
 
 /**
@@ -105,7 +106,7 @@ If the volume already belongs to this pod, the member starts immediately. Otherw
 receives a permit that the operator has signed for this pod. On the peer port, GET /kvorum/v1/identity reports the
 member's state, and POST /kvorum/v1/permit accepts a permit.
 
-KVORUM_POLICY_FILE sets --policy-file.
+KVORUM_POLICY_FILE sets --policy-file. With TLS, KVORUM_HOLD_UNTIL_JUMP=on refuses every client but the operator.
 While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and reports the results in its identity.
 
   kvorum member --cluster-uid $UID --permit-public-key $KEY --peer-host-suffix x-peers.default.svc \\
@@ -127,7 +128,9 @@ While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and report
       const checkedPeerUrls = process.env["KVORUM_CHECK_PEERS"]?.split(",");
       const podAddresses = new PodAddresses(pod.peerHostSuffix, nodeClock, process.env["KVORUM_PEER_HOSTS"]);
       const member = { recipient, config, key, peerSecurity, podAddresses, healthUrl, checkedPeerUrls };
-      await superviseMember(member, logger, onStep);
+      // Without TLS, the member cannot tell the operator from a client.
+      const holdsUntilJump = process.env["KVORUM_HOLD_UNTIL_JUMP"] === "on" && pod.tls !== "off";
+      await superviseMember({ ...member, holdsUntilJump }, logger, onStep);
     });
 }
 
@@ -136,7 +139,7 @@ While it waits, it calls the peer URLs that KVORUM_CHECK_PEERS lists, and report
  * its client URLs, or is waiting for the operator.
  */
 async function superviseMember(
-  { recipient, config, key, peerSecurity, podAddresses, healthUrl, checkedPeerUrls }: SupervisedMember,
+  { recipient, config, key, peerSecurity, podAddresses, healthUrl, checkedPeerUrls, holdsUntilJump }: SupervisedMember,
   logger: Logger,
   onStep: (step: MemberStep) => void,
 ): Promise<void> {
@@ -152,7 +155,7 @@ async function superviseMember(
     const links = { peerServer, podAddresses, presence: new ServicePresence(nodeClock) };
     const sources = memberHttpSources(() => run.phase, metrics, config.compatibility.version, links);
     const clientHttp = new ClientHttp({ ...member, sources });
-    const run = await MemberRun.open({ ...member, ...links, recipient, clientHttp, onStep });
+    const run = await MemberRun.open({ ...member, ...links, recipient, clientHttp, holdsUntilJump, onStep });
     clientPort.startHttp(clientHttp);
     const freeSpace = freeSpaceGauge(config.dataDir);
     const checkPeers = checkedPeerUrls && peerChecker(checkedPeerUrls, peerTls, logger);
@@ -165,6 +168,7 @@ async function superviseMember(
           plainConnections: clientPort.plaintextConnections,
           ...run.report,
           compactionHold: run.compactionHold,
+          holdsUntilJump: holdsUntilJump || undefined,
           operatorReport: operatorReport.current,
           // The operator of the last release mounts a policy only if it finds this field, even an empty one.
           policy: policy?.status ?? {},

@@ -2,6 +2,7 @@ import type { claimKind, podKind, statefulSetKind } from "../../kube/kinds.ts";
 import { memberContainerStatus } from "../../kube/member-container-status.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
 import type { Claim, Pod, StatefulSet } from "../../plan/cluster/observation.ts";
+import { hasJumpHold } from "../../resources/pod/jump-hold.ts";
 import { belongsToIncarnation } from "../../resources/pod/pod-template.ts";
 import { needsRestart } from "../../resources/workload/restart-request.ts";
 import { isFromTemplate } from "../../resources/workload/template-hash.ts";
@@ -78,6 +79,7 @@ export function observedStatefulSet(
     templateObserved: observedGeneration >= generation,
     ...(firstOrdinalWithoutCertificate !== undefined && { firstOrdinalWithoutCertificate }),
     ...(template && !belongsToIncarnation(template, incarnationOf(cluster)) && { isForFormerData: true }),
+    ...(hasJumpHold(template) && { holdsUntilJump: true }),
     ...(isOrphaning(set) && { isOrphaning: true }),
   };
 }

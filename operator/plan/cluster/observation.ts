@@ -229,6 +229,8 @@ export interface StatefulSet extends MemberLimits {
   readonly templateObserved: boolean;
   /** Whether the template is for data other than the cluster's, because an in-place restore began or was abandoned. */
   readonly isForFormerData?: boolean;
+  /** Whether the template makes the members refuse clients, because the revision has yet to jump above a successor's. */
+  readonly holdsUntilJump?: boolean;
   /** Whether its claim template, which is immutable, would make claims that do not match `spec.storage`. */
   readonly hasOutdatedClaimTemplate?: boolean;
   /** The limits in the desired pod template, if it differs from the current one. */

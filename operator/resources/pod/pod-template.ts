@@ -19,6 +19,7 @@ import { tlsArguments } from "../tls/tls-mode.ts";
 import { allowedPeerNames, memberCommonName } from "../tls/cluster-certificates.ts";
 import type { Container, EnvVar, PodSpec, PodTemplate, Probe } from "../kubernetes-objects.ts";
 import { DATA_VOLUME } from "../storage/member-claim.ts";
+import { JUMP_HOLD_ENVIRONMENT } from "./jump-hold.ts";
 import { memberImage } from "./member-image.ts";
 import { memberResources } from "./member-resources.ts";
 import type { SecretLayout } from "../tls/member-secrets.ts";
@@ -59,6 +60,8 @@ export interface PreservedSettings {
   readonly hasValueFilesVariable?: boolean;
   /** Whether the pods mount the ConfigMap with the policy file. Defaults to false. */
   readonly policy?: boolean;
+  /** Whether the members refuse clients. Defaults to false. */
+  readonly holdsUntilJump?: boolean;
 }
 
 /**
@@ -119,6 +122,7 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
       ...POD_ENV,
       ...(preserved.hasValueFilesVariable ? [VALUE_FILES_ENVIRONMENT] : []),
       ...(preserved.policy ? [POLICY_ENVIRONMENT] : []),
+      ...(preserved.holdsUntilJump ? [JUMP_HOLD_ENVIRONMENT] : []),
       ...(sourceUrls ? [{ name: "KVORUM_CHECK_PEERS", value: sourceUrls.join(",").replaceAll("$", "$$$$") }] : []),
       ...partnerHostsEnvironment(spec),
       ...(spec.env ?? []),

@@ -1,10 +1,12 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { incarnationOf } from "../../types/cluster/incarnation.ts";
 import { hasPolicy } from "../../types/cluster/policy-file.ts";
 import type { TlsMode } from "../../types/cluster-spec/tls-schema.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import type { SecretLayout } from "../tls/member-secrets.ts";
 import type { Platform } from "../platform.ts";
-import { podTemplate, type PodSettings, type PreservedSettings } from "../pod/pod-template.ts";
+import { hasJumpHold } from "../pod/jump-hold.ts";
+import { belongsToIncarnation, podTemplate, type PodSettings, type PreservedSettings } from "../pod/pod-template.ts";
 import { mountsPolicy } from "../pod/policy-mount.ts";
 import { quotaFromCommand } from "../pod/server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
@@ -18,6 +20,7 @@ import { managedAccountName } from "./service-account.ts";
 export interface ExistingStatefulSet {
   readonly metadata: { readonly annotations?: Readonly<Record<string, string>> };
   readonly spec?: {
+    readonly replicas?: number;
     readonly template: {
       readonly metadata?: { readonly annotations?: Readonly<Record<string, string>> };
       readonly spec?: {
@@ -54,6 +57,8 @@ export interface TemplateState {
   readonly layout?: SecretLayout;
   /** Whether the spec has a policy and its ConfigMap exists. */
   readonly canMountPolicy?: boolean;
+  /** Whether the revision has yet to jump above that of the successor in `spec.ignoreSuccessor`. */
+  readonly awaitsJump?: boolean;
 }
 
 /**
@@ -64,12 +69,21 @@ export interface TemplateState {
  * the pods restart for another reason. With `autoGrow`, and for smaller volumes, it adjusts immediately.
  *
  * Likewise, the mount of a policy that has no entries left stays until the pods restart for another reason.
+ *
+ * The hold before a revision jump is added only while no pod of this data runs, so that no rollout spreads it.
  */
 export function templateChange(
   cluster: EtcdCluster,
   platform: Platform,
   statefulSet: ExistingStatefulSet,
-  { diskBytes, settings, tlsMode = "Disabled", layout = "Shared", canMountPolicy = false }: TemplateState,
+  {
+    diskBytes,
+    settings,
+    tlsMode = "Disabled",
+    layout = "Shared",
+    canMountPolicy = false,
+    awaitsJump = false,
+  }: TemplateState,
 ): TemplateChange {
   const { annotations = {} } = statefulSet.metadata;
   const source = annotations[ANNOTATIONS.templateSource];
@@ -84,6 +98,10 @@ export function templateChange(
   const immediateQuotaBytes = (cluster.spec.storage.autoGrow && grownBytes) ?? loweredBytes;
   const preservedBytes = immediateQuotaBytes ?? (isSameSpec ? currentBytes : undefined);
   const hasPolicyMount = mountsPolicy(statefulSet.spec?.template);
+  const hadHold = hasJumpHold(statefulSet.spec?.template);
+  const isStopped =
+    statefulSet.spec?.replicas === 0 || !belongsToIncarnation(statefulSet.spec?.template ?? {}, incarnationOf(cluster));
+  const holdsUntilJump = awaitsJump && (hadHold || isStopped);
   const freshSettings = (): PreservedSettings => ({
     quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
     ...(settings && { settings }),
@@ -91,6 +109,7 @@ export function templateChange(
       hasValueFilesVariable: true,
     }),
     ...((canMountPolicy || (hasPolicyMount && hasPolicy(cluster.spec))) && { policy: true }),
+    ...(holdsUntilJump && { holdsUntilJump }),
     ...(serviceAccountName !== undefined && { serviceAccountName }),
     ...(tlsMode !== "Disabled" && { tlsMode, layout }),
   });
@@ -104,7 +123,7 @@ export function templateChange(
   const isResized = immediateQuotaBytes !== undefined && immediateQuotaBytes !== currentBytes;
   const gainsPolicy = canMountPolicy && !hasPolicyMount;
   return {
-    cause: isSameSpec && !isResized && !gainsPolicy ? "Operator" : "Spec",
+    cause: isSameSpec && !isResized && !gainsPolicy && holdsUntilJump === hadHold ? "Operator" : "Spec",
     lastCause,
     preserved: freshSettings(),
   };

@@ -35,6 +35,8 @@ export interface RunningMember extends FaultReport, ProgressReport {
   readonly site?: SiteReport;
   /** Present until the operator has admitted the clients to the member's restored data. */
   readonly holdsClients?: true;
+  /** Present if the member refuses clients for as long as its pod lasts. */
+  readonly holdsUntilJump?: true;
   readonly revision: number;
   readonly raftTerm: number;
   /** The commit index. */

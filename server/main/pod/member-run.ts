@@ -57,6 +57,8 @@ export interface MemberRunOptions extends MemberProcess {
   readonly clientHttp: ClientHttp;
   readonly podAddresses: PodAddresses;
   readonly presence: ServicePresence;
+  /** Whether to refuse clients for good, because the operator is about to promote this data to a higher revision. */
+  readonly holdsUntilJump: boolean;
   readonly onStep: (step: MemberStep) => void;
 }
 
@@ -302,9 +304,10 @@ export class MemberRun {
     await waitUntilPublished(node, () => this.#isStopping);
     if (this.#isStopping || this.#phase.kind !== "starting") return;
     const volume = this.#volume;
+    const { holdsUntilJump } = this.#options;
     const isHeld = (): boolean =>
-      volume.hold === "Always" || (volume.hold === "WithAuth" && node.machine.auth.isEnabled);
-    serveClients(this.#options, node, clientHttp, volume.hold && isHeld);
+      holdsUntilJump || volume.hold === "Always" || (volume.hold === "WithAuth" && node.machine.auth.isEnabled);
+    serveClients(this.#options, node, clientHttp, holdsUntilJump || volume.hold ? isHeld : undefined);
     this.#phase = { kind: "running", member: { selfId: node.selfId, clusterId: node.clusterId }, node };
     // Keep the data that a restore replaced until the member is published, because it may still be needed.
     await node.published;

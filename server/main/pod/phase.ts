@@ -82,6 +82,8 @@ export interface IdentityResponse extends Pod, ProgressReport {
   readonly diverged?: true | undefined;
   /** Present until the operator has admitted the clients to restored data. */
   readonly holdsClients?: true | undefined;
+  /** Present if the member refuses clients for as long as its pod lasts. */
+  readonly holdsUntilJump?: true | undefined;
   /** The promotion of the volume's stopped member, until the new cluster's member starts. */
   readonly promotion?: PromotionReport | undefined;
 }

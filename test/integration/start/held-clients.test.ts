@@ -16,8 +16,8 @@ import { ACCEPTED, Site } from "../standby/sites.ts";
 const HELD = "kvorum: the operator is still applying the users to this data, so try again";
 const outcome = (call) => call.then(() => "served", details);
 
-/** Starts a member on restored data with this hold, and restarts its pod with optional TLS. */
-async function startRestored(holdsClients) {
+/** Starts a member on restored data with this hold, and restarts its pod with optional TLS and these variables. */
+async function startRestored(holdsClients, variables: readonly string[] = []) {
   const former = await new Site("former", [], "source").bootstrap("x-0");
   await former.server.kill();
   const site = new Site("restored", [], "source");
@@ -36,7 +36,8 @@ async function startRestored(holdsClients) {
   const files = { "ca.crt": ca.caFile, "tls.crt": member.certFile, "tls.key": member.keyFile };
   for (const [name, file] of Object.entries(files)) copyFileSync(file, join(folder, name));
   const podFlags = ["--tls=optional", `--tls-folder=${folder}`];
-  const { server } = plain.recreated({ cluster: { ...site.cluster, podFlags }, uid: "second" });
+  const command = [...variables, ...site.cluster.command];
+  const { server } = plain.recreated({ cluster: { ...site.cluster, podFlags, command }, uid: "second" });
   killAtEnd(server);
   const connect = async (name) => {
     const client = new EtcdClient(server.clientUrl.replace("http:", "https:"), {
@@ -56,7 +57,7 @@ async function startRestored(holdsClients) {
   const request = withPeerTls(peerRequest, { ca: caCert, cert, key, serverName: "x-0.x-peers.pods.test" });
   const peerUrl = server.listenPeerUrl.replace("http:", "https:");
   const admit = async (clusterUid) => (await requestAdmission(peerUrl, clusterUid, request)).kind;
-  const isReported = async () => (await fetchIdentity(peerUrl, request)).identity.holdsClients === true;
+  const isReported = async (field = "holdsClients") => (await fetchIdentity(peerUrl, request)).identity[field] === true;
   return { server, root, app, start, admit, isReported };
 }
 
@@ -90,4 +91,11 @@ test("a hold for data with authentication refuses no client while that is off", 
   await root.call(Auth.method.userGrantRole, { user: "root", role: "root" });
   await root.call(Auth.method.authEnable, {});
   expect(await outcome(app.put("key", "other"))).toBe(HELD);
+});
+
+test("a member that awaits a revision jump serves only the operator, even after an admission", async () => {
+  const { app, admit, isReported } = await startRestored(undefined, ["KVORUM_HOLD_UNTIL_JUMP=on"]);
+  await admit("restored");
+  const reports = [await isReported("holdsUntilJump"), await isReported()];
+  expect([await outcome(app.put("key", "other")), reports]).toEqual([HELD, [true, false]]);
 });

@@ -9,6 +9,8 @@ import { isFromTemplate } from "../../../resources/workload/template-hash.ts";
 import { findCondition, isTrue } from "../../../types/condition.ts";
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
+import { replacementOf } from "../../../types/cluster/seeding-schema.ts";
+import { ANNOTATIONS } from "../../../types/names.ts";
 import { copyOrdinals, smallestVolumeBytes } from "../cluster-objects.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { objectsWithSecrets, type ObjectsWithSecrets } from "../../tls/observe-member-secrets.ts";
@@ -73,5 +75,15 @@ export function observeTemplate(
     tlsMode: nextTls(dependencies, cluster, objects),
     layout,
     canMountPolicy: canMountPolicy(dependencies, cluster),
+    awaitsJump: awaitsJump(cluster, objects),
   });
+}
+
+/** Every replacement of the data makes the jump, so the pods that it starts have no hold, and need not restart again. */
+function awaitsJump({ spec: { ignoreSuccessor }, status }: EtcdCluster, { claims }: ObjectsWithSecrets): boolean {
+  if (ignoreSuccessor === undefined || replacementOf(status) || status?.partner?.role === "Standby") return false;
+  return claims.some(
+    ({ claim: { metadata } }) =>
+      metadata.deletionTimestamp === undefined && metadata.annotations?.[ANNOTATIONS.successor] === ignoreSuccessor,
+  );
 }

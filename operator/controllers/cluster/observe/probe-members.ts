@@ -140,6 +140,7 @@ function runningProcess(identity: Identity, health: MemberHealth): Process {
       ...(policy && { policy }),
       ...(site && { site }),
       ...(identity.holdsClients && { holdsClients: true }),
+      ...(identity.holdsUntilJump && { holdsUntilJump: true }),
       ...(lastEntry && { lastEntry }),
       ...(dataFormat !== undefined && { dataFormat }),
     };

@@ -7,7 +7,7 @@ import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
 import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
-import type { Claim, Observation, Pod } from "../observation.ts";
+import type { Claim, Member, Observation, Pod } from "../observation.ts";
 import { hasQuorum, voters } from "../quorum.ts";
 import { earlierCopies } from "../storage/kept-copies.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
@@ -63,21 +63,30 @@ export function promotableCopies(observation: Observation): readonly Pod[] {
 
 /**
  * Begins a failover in place, and records which volumes it has compared. The next most advanced of those stays as the old
- * copy. A pod without a running member promotes an earlier copy, which can be compared with no other. The leader of a
- * quorum, which only `spec.ignoreSuccessor` promotes, has the acknowledged writes of all voters.
+ * copy. A pod without a running member promotes an earlier copy, which can be compared with no other. Only
+ * `spec.ignoreSuccessor` promotes a member of a quorum. That has the writes of every voter that acknowledges no more.
  */
 export function beginPromotion(observation: Observation, { name, ordinal, process }: Pod): Decision {
+  const isOverride = !dependsOnPartner(observation) && hasQuorum(observation);
+  const isFinal = (other: Pick<Member, "ordinal">): boolean => {
+    const pod = podAt(observation, other.ordinal);
+    // A member that does not report runs the promoted one's image, unless its pod is older.
+    if (pod?.process.kind === "Running") return pod.process.holdsUntilJump === true;
+    return process.kind === "Running" && process.holdsUntilJump === true && pod?.upToDate !== false;
+  };
   const behind = runningMembers(observation).filter(
     (other) =>
       other.ordinal !== ordinal &&
+      (!isOverride || isFinal(other)) &&
       process.kind === "Running" &&
       hasAllWritesOf(process, other.process) &&
       !hasOwnCorruptAlarm(other.process),
   );
   const staying = behind.filter((other) => claimAt(observation, other.ordinal)?.terminating === false);
   const kept = usableSurvivors(observation).find((other) => behind.includes(other)) ?? staying[0];
-  const isOverride = !dependsOnPartner(observation) && hasQuorum(observation);
-  const compared = [{ ordinal }, ...behind, ...(isOverride ? voters(observation) : [])].map((other) => other.ordinal);
+  const compared = [{ ordinal }, ...behind, ...(isOverride ? voters(observation).filter(isFinal) : [])].map(
+    (other) => other.ordinal,
+  );
   const oldCopyUID = claimAt(observation, kept?.ordinal)?.uid;
   const data =
     process.kind === "Running" ? `revision ${String(process.revision)} and the rest of its log` : "its kept copy";

@@ -1,34 +1,55 @@
 import type { Decision } from "../decision.ts";
+import { hasAllWritesOf } from "../lifecycle/survivors.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";
+import { memberDamage } from "../member-damage.ts";
+import { currentLeader, podAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
-import { currentLeader, isHealthy, podAt } from "../member-pod.ts";
 import { dependsOnPartner, partnerPrimary } from "../partner/observed-partner.ts";
 import { beginPromotion, usableSurvivors } from "../partner/promote-volume.ts";
+import { secondPrimaryMessage } from "../partner/second-primary.ts";
 import { overriddenSuccessor } from "../partner/successor.ts";
-import { hasQuorum, majority, voters } from "../quorum.ts";
+import { hasQuorum } from "../quorum.ts";
+
+/**
+ * Lets a site with `spec.ignoreSuccessor` run only pods that refuse clients. The template gets that hold while the
+ * StatefulSet has no replicas. A site that still runs stops first, once no volume or damaged member would be lost by that.
+ */
+export function holdUntilJump(observation: Observation): Decision | undefined {
+  const { statefulSet, pods, claims, recorded } = observation;
+  if (!statefulSet || !needsJump(observation) || partnerPrimary(observation)) return undefined;
+  const message = "restarting the pods without clients, so that the revision can jump above the successor's";
+  if (statefulSet.replicas === 0) {
+    const isDone = statefulSet.holdsUntilJump && pods.every(({ terminating }) => terminating);
+    return isDone ? undefined : wait("Recovering", message, RETRY_MS.memberProcess, recorded.operation);
+  }
+  const isUnsafe = claims.some(({ terminating, ordinal }) => terminating || memberDamage(observation, ordinal));
+  if (statefulSet.holdsUntilJump || isUnsafe) return undefined;
+  return act({ kind: "ScaleStatefulSet", replicas: 0 }, "Recovering", message, recorded.operation);
+}
 
 /**
  * Makes the revision jump in a site that has started again through `spec.ignoreSuccessor`, by promoting one member on its
- * volume. The members serve until they stop, so all but a bare majority stop first. Each remaining one then has every
- * write that is acknowledged later, and the leader has the earlier ones too.
- *
- * The ordinary rules start the members, and repair them while a pod of that majority is not fit.
+ * volume. The members refuse clients, so the leader of any quorum has every acknowledged write.
  */
 export function outrunSuccessor(observation: Observation): Decision | undefined {
-  const { statefulSet, pods, recorded, cluster } = observation;
-  if (overriddenSuccessor(observation) === undefined || partnerPrimary(observation)) return undefined;
-  if (cluster.desired === 0 || dependsOnPartner(observation) || !hasQuorum(observation)) return undefined;
-  const all = voters(observation).toSorted((a, b) => (a.ordinal ?? Infinity) - (b.ordinal ?? Infinity));
-  const staying = all.slice(0, majority(all.length));
-  const usable = usableSurvivors(observation).map(({ ordinal }) => ordinal);
-  const isFit = staying.every((voter) => isHealthy(observation, voter) && usable.includes(voter.ordinal ?? -1));
-  if (!isFit || all.some(({ ordinal }) => ordinal === undefined)) return undefined;
-  const replicas = (staying.at(-1)?.ordinal ?? 0) + 1;
-  const message = "stopping all but a majority of the members, so that the revision can jump above the successor's";
-  if ((statefulSet?.replicas ?? 0) > replicas)
-    return act({ kind: "ScaleStatefulSet", replicas }, "Recovering", message, recorded.operation);
-  const leader = podAt(observation, currentLeader(observation)?.ordinal);
-  if (!leader || pods.some(({ ordinal }) => ordinal >= replicas))
-    return wait("Recovering", message, RETRY_MS.memberProcess, recorded.operation);
-  return beginPromotion(observation, leader);
+  const { statefulSet, pods, recorded } = observation;
+  if (!statefulSet?.holdsUntilJump || !needsJump(observation) || !hasQuorum(observation)) return undefined;
+  const refusal = secondPrimaryMessage(observation);
+  if (refusal !== undefined) return wait("PartnerIsPrimary", refusal, RETRY_MS.pod, recorded.operation);
+  const leader = podAt(observation, currentLeader(observation)?.ordinal)?.process;
+  const chosen = usableSurvivors(observation).find(
+    ({ process }) => leader?.kind === "Running" && hasAllWritesOf(process, leader),
+  );
+  // A pod from before the hold serves until it has stopped.
+  if (chosen && !pods.some(({ terminating, process }) => terminating && process.kind === "Running"))
+    return beginPromotion(observation, chosen);
+  const message =
+    "refusing clients until an intact member has all writes, so that the revision can jump above the successor's";
+  return wait("Recovering", message, RETRY_MS.memberProcess, recorded.operation);
+}
+
+function needsJump(observation: Observation): boolean {
+  return (
+    overriddenSuccessor(observation) !== undefined && observation.cluster.desired > 0 && !dependsOnPartner(observation)
+  );
 }

@@ -1,11 +1,12 @@
 import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
+import { hasJumpHold } from "../../../../operator/resources/pod/jump-hold.ts";
 import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
 import { LABELS, ordinalOfPod, podName, POLICY_FILE_KEY, policyConfigName } from "../../../../operator/types/names.ts";
 import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
 import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { flagValue, SimulatedJobs } from "./simulated-jobs.ts";
-import type { SimulatedMembers } from "./simulated-members.ts";
+import { IMAGE_WITHOUT_HOLD, type SimulatedMembers } from "./simulated-members.ts";
 import { SimulatedNodes } from "./simulated-nodes.ts";
 import { NAMESPACE, type StoredObjects } from "./stored-objects.ts";
 import { parseAutoCompaction } from "../../../../server/config/features/auto-compaction.ts";
@@ -288,6 +289,7 @@ export class SimulatedEnvironment {
       clusterUid,
       disk,
       image: containers[0].image,
+      holdsUntilJump: hasJumpHold({ spec: { containers } }) && !containers[0].image.includes(IMAGE_WITHOUT_HOLD),
       release,
       quotaBytes,
       site: {

@@ -93,6 +93,7 @@ export interface PodProcess {
   readonly clusterUid: string;
   readonly disk: Disk;
   readonly image: string;
+  readonly holdsUntilJump?: boolean;
   readonly release: EtcdRelease;
   readonly quotaBytes: number;
   readonly site: { readonly peerNames: readonly string[]; readonly autoCompaction: string };
@@ -183,7 +184,7 @@ export class SimulatedMembers {
 
   /** Checks whether the pod's member refuses all clients but the operator. */
   isHeld(process: PodProcess): boolean {
-    const hold = holdOf(process);
+    const hold = process.holdsUntilJump ? "Always" : holdOf(process);
     return hold === "Always" || (hold === "WithAuth" && this.raftOf(process)?.isAuthEnabled === true);
   }
 
@@ -344,6 +345,7 @@ export class SimulatedMembers {
         dataFormat: disk.dataFormat ?? 1,
         lastEntry: lastEntry(disk),
         holdsClients: holdOf(process) && true,
+        holdsUntilJump: process.holdsUntilJump || undefined,
         ...(isMember &&
           !process.image.includes(IMAGE_WITHOUT_HOLD) && { compactionHold: this.compactionHoldOf(process) }),
         space: this.space.report(memberId),

@@ -4,16 +4,7 @@ import { partnerPrimary } from "../../../../../../operator/plan/cluster/partner/
 import { unlessSecondPrimary } from "../../../../../../operator/plan/cluster/partner/second-primary.ts";
 import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
 import { plan } from "../../../../../../operator/plan/plan.ts";
-import {
-  withVerdict,
-  claim,
-  observed,
-  pod,
-  running,
-  unreachable,
-  replacing,
-  restoreRequested,
-} from "../../observed.ts";
+import { claim, observed, pod, running, unreachable, replacing, restoreRequested } from "../../observed.ts";
 import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE, stoppedPrimary } from "./sites.ts";
 
 const FOLLOWED = { partnerRole: "Standby" };
@@ -91,7 +82,10 @@ test.each([
   expect(marksOf(observation)).toEqual({ partnerRole });
 });
 
-const ignoring = (ignoredSuccessor) => plan(stoppedPrimary(REPLACED, undefined, { cluster: { ignoredSuccessor } }));
+function ignoring(ignoredSuccessor) {
+  const stopped = stoppedPrimary(REPLACED, undefined, { cluster: { ignoredSuccessor } });
+  return plan({ ...stopped, statefulSet: { ...stopped.statefulSet, holdsUntilJump: true } });
+}
 
 describe("while its successor is out of sight, a replaced site", () => {
   const restore = restoreRequested();
@@ -117,17 +111,6 @@ describe("while its successor is out of sight, a replaced site", () => {
 
   test("starts only if spec.ignoreSuccessor names that cluster", () => {
     expect([ignoring("c3").step.kind, ignoring("c2").step]).toMatchObject(["Wait", RESUME]);
-  });
-
-  test("then runs a bare majority, and promotes its leader", () => {
-    const claims = [0, 1, 2].map((ordinal) => claim(ordinal, REPLACED));
-    const all = observed(3, { claims, partner: partner("Primary"), cluster: { ignoredSuccessor: "c2" } });
-    expect(plan(all).step).toEqual({ kind: "ScaleStatefulSet", replicas: 2 });
-    const stopping = { ...all, statefulSet: { ...all.statefulSet, replicas: 2 } };
-    expect(plan(stopping).step.kind).toBe("Wait");
-    const { step } = plan({ ...stopping, pods: all.pods.slice(0, 2) });
-    expect(step).toMatchObject({ isOverride: true, promotion: { ordinal: 0 } });
-    expect(withVerdict(step, "Compared")).toEqual([0, 1, 2]);
   });
 
   test("keeps serving, and loses its pods with its quorum", () => {
