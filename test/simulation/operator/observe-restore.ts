@@ -30,6 +30,7 @@ export function observedReplacement({
   const replacement = {
     cause: recovery ? "Recovery" : "Restore",
     isAbandoned,
+    request: { id: "r", startedAt: new Date(NOW_MS).toISOString() },
     source: "Snapshot",
     phase: "Stop",
     ...permit,

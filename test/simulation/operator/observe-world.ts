@@ -93,7 +93,9 @@ function recordedMembers(world: World) {
   const rows = world.replacesDamaged === undefined ? (observedGoneNodes(world).members ?? []) : recordedDamage(world);
   return world.slots.flatMap(({ claim }, ordinal) => {
     const row = rows.find(({ name }) => name === `x-${ordinal}`);
-    if (!claim || world.members.some((member) => member.ordinal === ordinal)) return row ?? [];
+    const member = world.members.findLast((candidate) => candidate.ordinal === ordinal);
+    if (member) return { name: `x-${ordinal}`, id: member.id, ...row };
+    if (!claim) return row ?? [];
     const volume = { uid: claim.uid, verdict: claim.disk.kind === "Empty" ? "Empty" : "Removed" };
     return { name: `x-${ordinal}`, ...row, volume };
   });

@@ -40,8 +40,10 @@ export function checkDecision(world: World, { step, reason, message, operation }
   ].includes(step.kind);
   // The transfer from a damaged leader, and the restart of a pod that refuses to start, belong to no operation.
   const isAside = reason === "DataDamaged" || (step.kind === "DeletePod" && isRefusing(world, step.uid));
+  // The former volumes are retired beside a join, whose record stays.
+  const isBesideJoin = world.recorded.restoring && ["DeleteClaim", "EndReplacement"].includes(step.kind) && operation;
   mustHold(
-    needsNoRecord || isAside || operation?.phase === step.kind,
+    needsNoRecord || isAside || isBesideJoin || operation?.phase === step.kind,
     `${step.kind} was not written down as what is in flight`,
   );
   if (step.kind === "GrantSeed") checkNoSecondBootstrap(world);
