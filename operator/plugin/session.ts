@@ -1,5 +1,6 @@
 import { existsSync, statSync } from "node:fs";
 import { OPERATOR_VERSION } from "../config/version.ts";
+import type { CallLimits } from "../kube/api-call.ts";
 import { systemClock } from "../kube/clock.ts";
 import type { Connection } from "../kube/connection.ts";
 import { podKind } from "../kube/kinds.ts";
@@ -83,9 +84,13 @@ export class Session {
     return { namespace: this.namespace, name };
   }
 
-  async list<T extends KubeObject>(kind: ResourceKind<T>, labels?: Record<string, string>): Promise<readonly T[]> {
+  async list<T extends KubeObject>(
+    kind: ResourceKind<T>,
+    labels?: Record<string, string>,
+    limits?: CallLimits,
+  ): Promise<readonly T[]> {
     const selection = { namespace: this.namespace, ...(labels && { labelSelector: formatLabelSelector(labels) }) };
-    return (await this.client.list(kind, selection)).items;
+    return (await this.client.list(kind, selection, limits)).items;
   }
 
   /** Returns the EtcdCluster with this name. If there is none, throws an error that lists the existing ones. */
@@ -103,8 +108,8 @@ export class Session {
     throw new PluginError(`there is no EtcdCluster ${name} in the namespace ${this.namespace}: ${advice}`);
   }
 
-  pods(cluster: string): Promise<readonly MemberPod[]> {
-    return this.list(podKind, memberSelector(cluster));
+  pods(cluster: string, limits?: CallLimits): Promise<readonly MemberPod[]> {
+    return this.list(podKind, memberSelector(cluster), limits);
   }
 
   /** Prints a line of progress or a warning. */

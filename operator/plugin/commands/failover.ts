@@ -15,7 +15,7 @@ import {
   fencePlan,
   laterFence,
   liftAdvice,
-  oldSiteState,
+  OLD_SITE_LIMITS,
   ownFlags,
   partnerName,
   rejoinAdvice,
@@ -23,6 +23,7 @@ import {
 } from "../standby/failover-advice.ts";
 import { failoverWarning } from "../standby/failover-warning.ts";
 import { fence, markFenced, markReplaced } from "../standby/fence.ts";
+import { lostWrites } from "../standby/lost-writes.ts";
 import { openPartner, readPartner, type Site } from "../standby/partner-site.ts";
 import { readAccess, type SiteAccess } from "../standby/read-access.ts";
 import {
@@ -41,8 +42,6 @@ interface Flags extends RecoveryFlags {
   readonly revoke?: readonly string[];
 }
 
-/** The old site's Kubernetes is often down, and must not delay the failover. */
-const OLD_SITE_LIMITS = { timeoutMs: 10_000, attemptsMax: 1 };
 /** How long the standby's operator gets to notice that the fenced primary is gone. */
 const NOTICE_WAIT_MS = 120_000;
 
@@ -85,16 +84,18 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   const isRefused = findCondition(cluster.status?.conditions, "RecoveryPossible")?.reason === "PartnerIsPrimary";
   if (typeof old === "string" && isRefused)
     throw new PluginError(`${partnerName(cluster)} still serves, and must be fenced first, but ${old}`);
-  if (!isRefused) failoverChoice(cluster, flags);
+  const { member } = isRefused ? flags : failoverChoice(cluster, flags);
   const store = flags.store === undefined ? undefined : await chooseStore(session, cluster.metadata.name, flags.store);
   const access = await readOldAccess(old, flags);
   const revocations = await revocationPlan(site, access);
-  const lines = [...(await failoverWarning(session, cluster, store)), ...revocations, ...oldSiteState(site, old)];
+  const lost = await lostWrites(site, old, member);
+  const lines = [...(await failoverWarning(session, cluster, store)), ...revocations, ...lost.lines];
   session.printNote(
     [`This makes ${cluster.metadata.name} the primary.`, ...lines, fencePlan(site, old, flags)].join("\n"),
   );
   if (flags.dryRun && isRefused) return;
   const revoked = await confirmRevocations(site, access, flags);
+  if (lost.revisions === 0 && !flags.yes && !flags.dryRun) await requireNoNewLoss(site, old, member);
   const fenced = typeof old === "string" || flags.dryRun ? undefined : old;
   const hasStopped = fenced !== undefined && (await fence(fenced));
   try {
@@ -113,6 +114,16 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
     throw error;
   }
   if (flags.wait && !flags.dryRun) printNext({ session, cluster: await rereadCluster(session, cluster) }, old, flags);
+}
+
+/** A person who has seen both sites at the same revision has not agreed to lose the writes since then. */
+async function requireNoNewLoss(site: Site, old: OldSite, member: string | undefined): Promise<void> {
+  const { revisions = 0 } = await lostWrites(site, old, member);
+  if (revisions === 0) return;
+  const remedy = "stop its clients, and repeat the command";
+  throw new PluginError(
+    `${partnerName(site.cluster)} has accepted writes since the question, so nothing was changed: ${remedy}`,
+  );
 }
 
 async function readOldAccess(old: OldSite, { keepLogins }: Flags): Promise<SiteAccess | string> {

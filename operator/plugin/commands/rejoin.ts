@@ -144,7 +144,7 @@ function laterWrites({ metadata: { name }, status }: EtcdCluster, primary: EtcdC
   const { formerClusterID, revision } = primary.status?.lastFailover ?? {};
   if (revision === undefined || formerClusterID !== status?.clusterID) return [];
   const later = (status?.highestRevision ?? 0) - revision;
-  const count = later > 0 ? `at least ${String(later)}` : "none observed";
+  const count = later > 0 ? `at least ${String(later)}` : "their number is unknown";
   return [
     `${primary.metadata.name} has the writes up to revision ${String(revision)}, and lacks the later ones of ${name} (${count}).`,
   ];

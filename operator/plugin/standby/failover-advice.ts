@@ -1,7 +1,6 @@
 import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { admittedPartner, followsPartner } from "../../types/cluster/partner-state.ts";
-import { isTrue } from "../../types/condition.ts";
 import type { Session } from "../session.ts";
 import type { PartnerFlags, Site } from "./partner-site.ts";
 
@@ -10,17 +9,8 @@ type Flags = Partial<PartnerFlags>;
 /** The old site, or the reason why the command cannot fence it. */
 export type OldSite = Site | string;
 
-/** Says what the old site's status shows. If only the link is down, the standby knows nothing of the later writes. */
-export function oldSiteState({ cluster }: Site, old: OldSite): readonly string[] {
-  if (typeof old === "string") return [];
-  const { highestRevision, conditions } = old.cluster.status ?? {};
-  const other = partnerName(cluster);
-  const revision =
-    highestRevision === undefined ? [] : [`${other} has reached at least revision ${String(highestRevision)}.`];
-  if (!isTrue(conditions, "Available")) return revision;
-  const advice = "If only the link is down, repair it and switch over instead, which loses no write";
-  return [...revision, `The status of ${other} says that it still serves. ${advice}.`];
-}
+/** The old site's Kubernetes is often down, and must not delay the failover. */
+export const OLD_SITE_LIMITS = { timeoutMs: 10_000, attemptsMax: 1 };
 
 /** Says what the failover does about the old site, and what the person must do. */
 export function fencePlan(site: Site, old: OldSite, flags: Flags): string {

@@ -231,5 +231,5 @@ function describeSurvivor(observation: Observation, { name, ordinal, process }: 
   const sync = syncTime === undefined ? "" : `; the standby was last level with the primary at ${syncTime}`;
   const damage = memberDamage(observation, ordinal) ? "; its data is damaged, so it may need a salvage instead" : "";
   const alarm = hasOwnCorruptAlarm(process) ? "; the CORRUPT alarm names it, so its data may be wrong" : "";
-  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "none observed"})${sync}${damage}${alarm}`;
+  return `${name} has revision ${String(process.revision)}${log}, term ${String(process.raftTerm)}, last contact ${contact}; later revisions would be lost (${revisionsBehind > 0 ? `at least ${String(revisionsBehind)}` : "their number is unknown"})${sync}${damage}${alarm}`;
 }

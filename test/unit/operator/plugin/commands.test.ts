@@ -576,7 +576,7 @@ describe("recover", () => {
     objects.setStatus("clusters", "x", change(plannedStatus()));
     expect((await run("recover x -y --member x-2")).stderr).toContain("one of x-3, x-1, x-0");
     expect((await run("recover x -y --no-wait")).stderr).toMatch(
-      /^The newest data so far: x-3 has revision 70, term 3, .*\(none observed\)\.$/m,
+      /^The newest data so far: x-3 has revision 70, term 3, .*\(their number is unknown\)\.$/m,
     );
     expect(writes().map(({ body }) => body.spec.recovery)).toMatchObject([
       { member: null, quorumLostAt: "2026-01-02T03:04:05Z" },

@@ -20,7 +20,7 @@ test("lists the survivor with the highest revision first, and suggests the spec.
   const { status, message } = recoveryPossible(observed(5, { members: undefined, pods }), QUORUM_LOST);
   expect(status).toBe("True");
   expect(message.split(". ")).toEqual([
-    "x-2 has revision 70, term 3, last contact 2026-01-02T03:04:05Z; later revisions would be lost (none observed)",
+    "x-2 has revision 70, term 3, last contact 2026-01-02T03:04:05Z; later revisions would be lost (their number is unknown)",
     "x-1 has revision 50, term 4, last contact 2026-01-02T03:04:05Z; later revisions would be lost (at least 20)",
     'If the other members cannot return, set spec.recovery: {quorumLostAt: "2026-01-02T03:04:05Z", storeRef: {name: STORE}}',
   ]);
