@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Client } from "../../server/client/client.ts";
 import { PASSWORD_TIMEOUT_MS } from "./authentication.ts";
-import { toEtcdResult, succeeded, type EtcdResult } from "./etcd-failure.ts";
+import { toEtcdResult, succeeded, type EtcdFailure, type EtcdResult } from "./etcd-failure.ts";
 
 const OPTIONS = { timeoutMs: PASSWORD_TIMEOUT_MS } as const;
 
@@ -23,6 +23,11 @@ export async function comparePassword(
   if (login.ok) return succeeded("Matches");
   if (login.failure.message.includes("invalid user ID or password")) return succeeded("Differs");
   return login.failure.message.includes("authentication is not enabled") ? succeeded("Unknown") : login;
+}
+
+/** Checks whether a login has failed because the user was created without a password. */
+export function isNoPasswordUser({ message }: EtcdFailure): boolean {
+  return message.includes("password was given for no password user");
 }
 
 /**

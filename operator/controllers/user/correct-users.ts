@@ -1,27 +1,14 @@
 import { changeAccount, listUsers, readAccount, readRoles } from "../../etcd/accounts.ts";
 import type { MemberClient } from "../../etcd/endpoint-clients.ts";
 import { isTransient, succeeded, type EtcdResult } from "../../etcd/etcd-failure.ts";
-import { ensurePassword, newPassword } from "../../etcd/password.ts";
-import { keyOf } from "../../kube/object-key.ts";
+import { ensurePassword, isNoPasswordUser } from "../../etcd/password.ts";
 import { accountChanges } from "../../plan/user/account-changes.ts";
-import { fromStandby, NO_PASSWORD } from "../../plan/user/from-standby.ts";
 import { narrowAccount } from "../../plan/user/narrow-account.ts";
-import {
-  userCorrections,
-  type DeclaredUser,
-  type UserCorrection,
-  type UserLimit,
-} from "../../plan/user/user-corrections.ts";
-import { withinLimit } from "../../plan/user/rights-limit.ts";
-import { isUserRecorded } from "../../plan/user/user-step.ts";
+import { userCorrections, type UserCorrection } from "../../plan/user/user-corrections.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
-import type { AllowedUser } from "../../types/user/revocations.ts";
-import { userName, userRole } from "../../types/user/user-names.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
-import { currentRevocations } from "./stored-revocations.ts";
-import { BY_CLUSTER_OF_USER } from "./user-indexes.ts";
-import { desiredAccount, observeUser } from "./user-observation.ts";
-import { passwordDigest, storedPassword } from "./user-secret.ts";
+import { declaredUsers } from "./declared-users.ts";
+import { userLimits } from "./user-limits.ts";
 
 /** How many users are corrected at once. Their requests then share the member's syncs. */
 const MAX_CONCURRENT_USERS = 16;
@@ -47,12 +34,10 @@ export async function correctUsers(
   if (!names.ok) return names;
   const stored = await inBatches(names.value, (name) => readRoles(client, name));
   if (!stored.ok) return stored;
-  const revocations = await currentRevocations(dependencies, cluster);
   const corrections = userCorrections({
     stored: new Map(names.value.map((name, index) => [name, stored.value[index] ?? []])),
     declared: declaredUsers(dependencies, cluster),
-    limits: revocations && new Map(revocations.users.map((user) => [user.name, limitOf(user)])),
-    deleted: new Set(revocations?.deleted ?? names.value),
+    ...(await userLimits(dependencies, cluster, names.value)),
     removesUsers,
   });
   // The deletions come first, because the role of a deleted user may now be another one's.
@@ -79,32 +64,6 @@ export async function correctUsers(
   return succeeded([...deleted.value, ...plain.value, ...hashed.value].filter((name) => name !== undefined));
 }
 
-function declaredUsers(dependencies: ControllerDependencies, cluster: EtcdCluster): ReadonlyMap<string, DeclaredUser> {
-  const declared = new Map<string, DeclaredUser>();
-  for (const user of dependencies.informers.users.byIndex(BY_CLUSTER_OF_USER, keyOf(cluster))) {
-    const { desired, limit, isReserved, conflictingUser } = observeUser(dependencies, user, cluster);
-    if (user.metadata.deletionTimestamp !== undefined || isReserved || conflictingUser !== undefined) continue;
-    const stale = fromStandby(user, cluster, passwordDigest(dependencies, user) ?? NO_PASSWORD);
-    const isHeld = limit === "Held" && stale?.generation === undefined;
-    const hasPassword = user.spec.login === "Password";
-    const setsPassword = hasPassword && stale?.password === undefined;
-    declared.set(userName(user), {
-      role: userRole(user.metadata.name),
-      isRecorded: isUserRecorded(user, cluster),
-      hasPassword,
-      isHeld,
-      desired: stale?.generation === undefined ? withinLimit(desired, isHeld ? undefined : limit) : undefined,
-      // Without a Secret, no password is right.
-      password: setsPassword ? storedPassword(dependencies, user) || newPassword() : undefined,
-    });
-  }
-  return declared;
-}
-
-function limitOf({ access, password }: AllowedUser): UserLimit {
-  return { account: access && desiredAccount(access.etcdUser, access), password };
-}
-
 async function changeUser(
   { client, holdsClients }: RestoredMember,
   correction: Exclude<UserCorrection, { readonly kind: "Delete" }>,
@@ -120,7 +79,10 @@ async function changeUser(
   const desired = account && (kind === "Apply" ? account : narrowAccount(current.value, account));
   const changed = await changeAccount(client, correction, desired ? accountChanges(desired, current.value) : []);
   // A new user has got its password.
-  return changed.ok && password !== undefined && current.value.roles ? ensurePassword(client, user, password) : changed;
+  if (!changed.ok || password === undefined || !current.value.roles) return changed;
+  const ensured = await ensurePassword(client, user, password);
+  // A user that cannot log in with a password has none to revoke.
+  return kind === "Narrow" && !ensured.ok && isNoPasswordUser(ensured.failure) ? changed : ensured;
 }
 
 async function deleteAccount(client: MemberClient, names: UserCorrection): Promise<EtcdResult<string>> {

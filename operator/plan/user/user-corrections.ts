@@ -13,7 +13,7 @@ export interface DeclaredUser {
   readonly password: string | undefined;
 }
 
-/** What an EtcdUser of the old primary allowed. */
+/** What an EtcdUser of the old primary, or of a copy's original, allows. */
 export interface UserLimit {
   readonly account: DesiredAccount | undefined;
   readonly password: string | undefined;
@@ -24,9 +24,9 @@ export interface RestoredUsers {
   /** The roles of each user in the data. */
   readonly stored: ReadonlyMap<string, readonly string[]>;
   readonly declared: ReadonlyMap<string, DeclaredUser>;
-  /** Set after a failover that has read the old primary. */
+  /** Set after a failover that has read the old primary, and in a copy whose original exists. */
   readonly limits: ReadonlyMap<string, UserLimit> | undefined;
-  /** The users that the old primary has deleted. Having no EtcdUser there is no evidence of that. */
+  /** The users that this other cluster has deleted. Having no EtcdUser there is no evidence of that. */
   readonly deleted: ReadonlySet<string>;
   readonly removesUsers: boolean;
 }
@@ -45,7 +45,7 @@ export type UserCorrection = { readonly user: string; readonly role: string } & 
 
 /**
  * Lists the changes that keep restored data from giving access that has been revoked. An EtcdUser decides about its user,
- * except in its stale parts. The data decides about those, within the old primary's limits.
+ * except in its stale parts. The data decides about those, within `limits`.
  */
 export function userCorrections(users: RestoredUsers): readonly UserCorrection[] {
   const names = new Set([...users.stored.keys(), ...users.declared.keys()]);

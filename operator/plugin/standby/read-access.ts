@@ -6,7 +6,7 @@ import { KubeError } from "../../kube/kube-error.ts";
 import { clusterKind, userKind } from "../../kube/kvorum-kinds.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { findCondition } from "../../types/condition.ts";
-import { FINALIZERS } from "../../types/names.ts";
+import { deletedUsers } from "../../types/user/deleted-users.ts";
 import type { EtcdUser } from "../../types/user/etcd-user.ts";
 import type { AllowedUser, Revocations } from "../../types/user/revocations.ts";
 import { userName } from "../../types/user/user-names.ts";
@@ -40,14 +40,10 @@ export async function readAccess({ session, cluster }: Site, options: ReadOption
     );
     const live = owners.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
     const users = await Promise.all(live.map((user) => allowedUser(session, user, options)));
-    const leaving = owners.filter(
-      (user) => !live.includes(user) && !user.metadata.finalizers?.includes(FINALIZERS.orphan),
-    );
-    const recorded = new Set([...(current.status?.deletedUsers ?? []), ...leaving.map(userName)]);
     return {
       isAuthEnabled: requiresAuth(current),
       users,
-      deleted: [...recorded.difference(new Set(live.map(userName)))],
+      deleted: [...deletedUsers(current, owners).difference(new Set(live.map(userName)))],
     };
   } catch (error) {
     if (error instanceof KubeError || error instanceof ConnectionError) return error.message;

@@ -89,7 +89,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     name: "access-stale-spec",
     rule: "A correction applies no stale spec.",
-    file: "operator/controllers/user/correct-users.ts",
+    file: "operator/controllers/user/declared-users.ts",
     find: "stale?.generation === undefined ? withinLimit(desired, isHeld ? undefined : limit) : undefined",
     replace: "withinLimit(desired, isHeld ? undefined : limit)",
     tests: REVOCATIONS,
