@@ -89,9 +89,8 @@ function clusterProblems(inputs: StatusInputs): readonly Problem[] {
 
 /** The cluster's conditions repeat the reasons of its schedules and restores. Only a member's line adds to theirs. */
 function isSame(a: Problem, b: Problem): boolean {
-  if (a.reason !== b.reason) return a.message === b.message;
-  if (a.subject === b.subject) return true;
-  return (a.subject === undefined || b.subject === undefined) && !(a.subject ?? b.subject)?.startsWith("pod/");
+  const isRepeated = (!a.subject || !b.subject) && !(a.subject ?? b.subject)?.startsWith("pod/");
+  return a.reason === b.reason && (a.subject === b.subject || isRepeated);
 }
 
 function asOutdated(problem: Problem): Problem {

@@ -1,4 +1,4 @@
-import { MEANWHILE, type ClusterConditionType } from "../../types/cluster/cluster-condition-types.ts";
+import type { ClusterConditionType } from "../../types/cluster/cluster-condition-types.ts";
 import { CLUSTER_REASONS, type ClusterReason } from "../../types/cluster/condition-reason.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { MemberStatus } from "../../types/cluster/etcd-cluster-status.ts";
@@ -6,7 +6,7 @@ import { followsPartner } from "../../types/cluster/partner-state.ts";
 import { runbookSuffix } from "../../types/cluster/runbook.ts";
 import { findCondition, isTrue, type Condition } from "../../types/condition.ts";
 import { kubectl, type Target } from "./next-command.ts";
-import { SEVERITIES, type Problem, type Severity } from "./problem.ts";
+import type { Problem, Severity } from "./problem.ts";
 import { reasonAdvice, runbookAdvice } from "./reason-advice.ts";
 
 /** The conditions that are a problem while they have this status. Among equally severe ones, the first is the worst. */
@@ -63,24 +63,29 @@ const MESSAGE_PREFIXES: Readonly<Record<string, string>> = {
   "SwitchoverPossible False": "a switchover would be refused: ",
 };
 
+/** The reasons of a condition that only lists the failed members. */
+const MEMBER_REASONS: ReadonlySet<string> = new Set<ClusterReason>([
+  "MemberUnhealthy",
+  "MemberImpaired",
+  "MembersUnreachable",
+  "NodeUnreachable",
+  "NodeGone",
+]);
+/** The reasons of a condition that adds nothing to that list but its reason. */
+const SUMMARY_REASONS: ReadonlySet<string> = new Set<ClusterReason>(["QuorumLost", "NoLeader", "RolloutStalled"]);
+/** The reasons of a condition that describes the failed members together with a remedy of its own. */
+const EXPLAINING_REASONS: ReadonlySet<string> = new Set<ClusterReason>(["NoSurvivor", "LoginRequired"]);
+const SILENT_MEMBERS =
+  "silent members may still run with the newest data: restore the connection, or fence the nodes that are off";
+
 const isDamage = ({ reason }: Problem): boolean => reason === "DataDamaged";
 
 /** Lists the problems that the operator has recorded in a cluster's conditions and members. */
 export function recordedProblems(target: Target): readonly Problem[] {
   const conditions = conditionProblems(target);
+  const members = conditions.some(({ reason }) => EXPLAINING_REASONS.has(reason)) ? [] : memberProblems(target);
   // A failed member is often the cause of a blocked change, but not of damage.
-  const problems = [
-    ...conditions.filter(isDamage),
-    ...memberProblems(target),
-    ...conditions.filter((problem) => !isDamage(problem)),
-  ];
-  return problems.filter((problem) => !conditions.some((other) => isQuotedBy(problem, other)));
-}
-
-/** Checks whether a problem's message is a part of that of another, which is at least as severe. */
-function isQuotedBy({ message, severity }: Problem, other: Problem): boolean {
-  const isPart = other.message !== message && other.message.includes(message);
-  return isPart && SEVERITIES.indexOf(other.severity) <= SEVERITIES.indexOf(severity);
+  return [...conditions.filter(isDamage), ...members, ...conditions.filter((problem) => !isDamage(problem))];
 }
 
 /** Lists the members that have failed. The condition DataDamaged describes the damaged ones. */
@@ -101,7 +106,7 @@ function inspectMember({ metadata }: EtcdCluster, { name, phase, reason, node }:
 }
 
 function conditionProblems(target: Target): readonly Problem[] {
-  const { conditions = [], members = [] } = target.cluster.status ?? {};
+  const { conditions = [] } = target.cluster.status ?? {};
   const listed = PROBLEM_CONDITIONS.flatMap(([type, status, severity]) => {
     const condition = findCondition(conditions, type);
     return condition?.status === status ? [{ condition, severity }] : [];
@@ -114,23 +119,26 @@ function conditionProblems(target: Target): readonly Problem[] {
   return [...others, ...byReason].flatMap(({ condition, severity }) => {
     const { type, status } = condition;
     const reason = condition.reason as ClusterReason;
-    if (NORMAL_REASONS.has(reason) || isConsequence(target.cluster, condition)) return [];
-    const [full = ""] = condition.message.replaceAll(runbookSuffix(reason), "").split(MEANWHILE);
-    const rest = withoutMembers(full, members);
-    if (rest === "" && full !== "" && type !== "Available") return [];
-    // Without its members, the message of QuorumLost would sound like a fault of the operator's connection.
-    const isBare = rest !== full && (rest === "" || reason === "QuorumLost");
-    const message = (MESSAGE_PREFIXES[`${type} ${status}`] ?? "") + (isBare ? CLUSTER_REASONS[reason] : rest);
+    const text = besideMembers(condition, target.cluster);
+    if (text === undefined || NORMAL_REASONS.has(reason) || isConsequence(target.cluster, condition)) return [];
+    // The remedy names the runbook.
+    const message = (MESSAGE_PREFIXES[`${type} ${status}`] ?? "") + text.replace(runbookSuffix(reason), "");
     return [{ severity, reason, message, ...reasonAdvice(target, reason) }];
   });
 }
 
-/** Removes the members that have a reason of their own from a message that lists them. */
-function withoutMembers(text: string, members: readonly MemberStatus[]): string {
-  return members
-    .flatMap(({ reason, message }) => (reason === undefined ? [] : (message ?? [])))
-    .reduce((rest, part) => rest.replace(`; ${part}; `, "; ").replace(`: ${part}; `, "; "), `; ${text}; `)
-    .slice(2, -2);
+/** Returns what a condition adds to the members that have a reason of their own, if anything. */
+function besideMembers({ type, status, reason, message }: Condition, cluster: EtcdCluster): string | undefined {
+  const { members = [], operation } = cluster.status ?? {};
+  if (members.every((row) => row.reason === undefined)) return message;
+  const summary = CLUSTER_REASONS[reason as ClusterReason];
+  if (!MEMBER_REASONS.has(reason)) return SUMMARY_REASONS.has(reason) ? summary : message;
+  if (type === "Available") return status === "Unknown" ? summary : message;
+  if (type === "RecoveryPossible") return SILENT_MEMBERS;
+  // The row of a voter that is being replaced describes its successor.
+  const successor = members.find((row) => row.role === "Learner" && row.healthy && row.name === operation?.target);
+  const isVoterMissing = type === "Degraded" && operation?.type === "Replace" && successor;
+  return isVoterMissing ? `${successor.name} is being replaced, and does not vote yet` : undefined;
 }
 
 /** Checks whether a condition of the pair only follows from something that another condition reports. */
@@ -139,7 +147,8 @@ function isConsequence(cluster: EtcdCluster, { type }: Condition): boolean {
   const isStandby = followsPartner(cluster);
   const isJoining = isStandby && clusterID === undefined;
   const isOutOfSync = (findCondition(conditions, "StandbyInSync")?.status ?? "True") !== "True";
-  if (type === "StandbyInSync") return isJoining && isTrue(conditions, "Progressing");
+  const isBlocked = findCondition(conditions, "Progressing")?.reason === "StandbyBlocked";
+  if (type === "StandbyInSync") return isJoining && (isBlocked || isTrue(conditions, "Progressing"));
   if (type === "FailoverPossible") return isJoining || (isOutOfSync && !isStandby);
   return type === "SwitchoverPossible" && (isOutOfSync || cluster.spec.paused || !isTrue(conditions, "Ready"));
 }

@@ -29,6 +29,3 @@ export const CLUSTER_CONDITIONS = {
 
 /** The type of a cluster's condition. */
 export type ClusterConditionType = keyof typeof CLUSTER_CONDITIONS;
-
-/** In the message of Progressing, this text separates a refused change from what the operator does instead. */
-export const MEANWHILE = "; meanwhile: ";

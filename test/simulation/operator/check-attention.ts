@@ -81,8 +81,12 @@ function isBeyondNotice({ slots }: World): boolean {
   return slots.some(({ claim }) => claim?.damage === "Latent");
 }
 
-const repeats = ({ message }: Problem, other: Problem): boolean =>
-  message.includes(other.message) && !message.includes(`because ${other.message}`);
+const BLOCKED_CHANGES = ["RecoveryBlocked", "RenewalBlocked", "RestoreBlocked"];
+
+const repeats = ({ reason, message }: Problem, other: Problem): boolean =>
+  message.includes(other.message) &&
+  !message.includes(`because ${other.message}`) &&
+  !(BLOCKED_CHANGES.includes(reason) && other.subject?.startsWith("pod/"));
 
 /** Checks whether one line repeats another. A blocked change may quote its cause. */
 export function hasRepetition(problems: readonly Problem[]): boolean {

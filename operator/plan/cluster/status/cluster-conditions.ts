@@ -1,6 +1,6 @@
 import type { ClusterReason } from "../../../types/cluster/condition-reason.ts";
 import type { ConditionUpdate } from "../../../types/condition.ts";
-import { MEANWHILE, type ClusterConditionType } from "../../../types/cluster/cluster-condition-types.ts";
+import type { ClusterConditionType } from "../../../types/cluster/cluster-condition-types.ts";
 import type { Decision } from "../decision.ts";
 import { loginRequired, healthyPodsRequiringLogin } from "../login-required.ts";
 import { memberDamage } from "../member-damage.ts";
@@ -101,8 +101,11 @@ export function clusterConditions(observation: Observation, decision: Decision):
  */
 function ready(observation: Observation, decision: Decision): Update {
   const type = "Ready";
-  const { reason } = decision;
-  const isSettled = (IDLE_REASONS.has(reason) && !refusalSummary(observation, reason)) || reason === "Paused";
+  const { step, reason } = decision;
+  const refusal = refusalSummary(observation, reason);
+  if (refusal && step.kind !== "None" && reason !== "ObjectRefused")
+    return { type, status: "False", ...refusal, message: `${refusal.message}; meanwhile: ${decision.message}` };
+  const isSettled = (IDLE_REASONS.has(reason) && !refusal) || reason === "Paused";
   if (!isSettled) {
     const progress = progressing(observation, decision);
     return { ...progress, type, status: progress.reason === "MembersUnreachable" ? "Unknown" : "False" };
@@ -155,11 +158,7 @@ function isLearner(process: Process): boolean {
  */
 function progressing(observation: Observation, { step, reason, message }: Decision): Update {
   const refusal = refusalSummary(observation, reason);
-  if (refusal) {
-    const isOnlyMessage = step.kind === "None" || reason === "ObjectRefused";
-    const fullMessage = isOnlyMessage ? refusal.message : refusal.message + MEANWHILE + message;
-    return { type: "Progressing", status: "False", reason: refusal.reason, message: fullMessage };
-  }
+  if (refusal) return { type: "Progressing", status: "False", ...refusal };
   // Applying an object along the way does not mean that the cluster is making progress.
   const isPassiveStep = ["Wait", "ApplyObject", "MarkClaim", "Defragment", "DisarmNoSpace"].includes(step.kind);
   const isIdle = reason === "Paused" || (step.kind === "None" && reason !== "ExpandingVolumes");

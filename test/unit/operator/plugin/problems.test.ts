@@ -18,6 +18,12 @@ const NO_STANDBY = [
   condition("SwitchoverPossible", "False", "SwitchoverBlocked"),
   condition("FailoverPossible", "False", "FailoverImpeded"),
 ];
+const REFUSAL = {
+  key: "ApplyObject Service x",
+  reason: "ObjectRefused",
+  message: "exceeded quota",
+  retryAtMs: Infinity,
+};
 const PARTNER = { partner: { name: "y", namespace: "other", hosts: ["h"] } };
 const FAILED_OVER = { lastFailover: { formerClusterID: "c1" }, partner: { role: "Primary" } };
 
@@ -90,6 +96,27 @@ test.each([
     "a standby that joins",
     { status: { clusterID: undefined, partner: { role: "Standby" } }, conditions: [...changing(1), ...NO_STANDBY] },
     "Changing",
+  ],
+  [
+    "two problems with the same words",
+    {
+      conditions: ["Degraded", "SpaceLow"].map((type, index) => ({
+        ...condition(type, "True", ["LearnerStuck", "QuotaAlmostReached"][index]),
+        message: "same",
+      })),
+    },
+    "Degraded LearnerStuck QuotaAlmostReached",
+  ],
+  [
+    "a standby that cannot join",
+    {
+      status: { clusterID: undefined, partner: { role: "Standby" } },
+      conditions: [
+        condition("Progressing", "False", "StandbyBlocked"),
+        condition("StandbyInSync", "False", "PartnerUnreachable"),
+      ],
+    },
+    "Degraded StandbyBlocked",
   ],
   ["a blocked switchover", { conditions: [NO_STANDBY[1]] }, "Warning SwitchoverBlocked"],
   [
@@ -181,10 +208,13 @@ test("a message cannot break its line or control the terminal", () => {
   expect(text({ conditions })).toContain("ObjectRefused: a b\\x1b[2J. Follow");
 });
 
-function problemLines(observation) {
+function problemLines(observation, change = (recorded) => recorded) {
   const backups = { condition: condition("BackupReady", "False", "NoBackupYet") };
   const status = clusterStatus(observation, plan(observation), etcdCluster(), { backups });
-  const summary = summarize({ status: { ...status, observedGeneration: 1 }, nowMs: observation.nowMs });
+  const summary = summarize({
+    status: { ...status, conditions: status.conditions.map(change), observedGeneration: 1 },
+    nowMs: observation.nowMs,
+  });
   return summary.problems.map(({ reason, message, command }) => `${reason}: ${message} | ${command}`);
 }
 
@@ -212,6 +242,29 @@ describe("with the operator's own status,", () => {
       expect.stringMatching(/^NodeUnreachable: x-3 is on the node n.* \| kubectl describe node n/),
       expect.stringMatching(/^MemberUnhealthy: x-4 does not respond.* \| kubectl describe pod x-4/),
     ]);
+  });
+
+  test.each([
+    ["a failed member", { pods: [pod(0), pod(1), unreachable(2)] }, ["MemberUnhealthy"]],
+    [
+      "a failed member and a refused change",
+      { pods: [pod(0), pod(1), unreachable(2)], refusals: [REFUSAL] },
+      ["MemberUnhealthy", "ObjectRefused"],
+    ],
+    [
+      "failed members beside one on a dead node",
+      {
+        pods: [unreachable(0), unreachable(1, { node: { name: "n", state: "Unreachable" } }), unreachable(2)],
+        members: undefined,
+      },
+      ["QuorumLost", "NodeUnreachable", "MemberUnhealthy", "NodeUnreachable", "MemberUnhealthy"],
+    ],
+  ])("the problems of %s do not depend on the conditions' wording", (_, fields, reasons) => {
+    const observation = observed(3, fields);
+    const lines = problemLines(observation);
+    const reworded = problemLines(observation, (recordedCondition) => ({ ...recordedCondition, message: "reworded" }));
+    for (const found of [lines, reworded]) expect(found.map((line) => line.split(":")[0])).toEqual(reasons);
+    expect(lines.filter((line) => line.includes("x-2 does not respond"))).toHaveLength(1);
   });
 
   test.each([

@@ -64,7 +64,7 @@ describe("a step that the API server rejects", () => {
     expect(progressing(observation)).toMatchObject({
       status: "False",
       reason: "ObjectRefused",
-      message: "exceeded quota; meanwhile: removing x-2 from the cluster",
+      message: "exceeded quota",
     });
   });
 
