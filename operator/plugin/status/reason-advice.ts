@@ -40,7 +40,11 @@ const COMMANDS: readonly (readonly [Command, readonly ClusterReason[]])[] = [
     (target) => (followsPartner(target.cluster) ? describeCluster(target) : otherStatus(target)),
     ["StandbyBehind", "SwitchoverBlocked", "FailoverImpeded"],
   ],
-  [(target) => inPrimary(target, "copy-users"), ["UsersMissing"]],
+  // Nothing copies an EtcdUser from the standby.
+  [
+    (target) => (doesPrimaryLackUsers(target) ? kubectl(target, "get etcdusers") : inPrimary(target, "copy-users")),
+    ["UsersMissing"],
+  ],
   [(target) => inBothSites(target, "rejoin"), ["PartnerIsPrimary"]],
   // Only the site that has failed over knows which one is the old primary.
   [
@@ -63,6 +67,11 @@ export function reasonAdvice(target: Target, reason: ClusterReason): Advice {
 export function runbookAdvice(reason: ClusterReason): string | undefined {
   const runbook = RUNBOOKS[reason];
   return runbook && `Follow docs/runbooks/${runbook}.`;
+}
+
+/** The status lists only the users that this site lacks. If there are none, the other site lacks some. */
+function doesPrimaryLackUsers({ cluster }: Target): boolean {
+  return (cluster.status?.partner?.missingUsers === undefined) === followsPartner(cluster);
 }
 
 function recoveryAdvice(target: Target): Advice {

@@ -203,6 +203,18 @@ test("the headline is the worst problem, and each one has a line that ends in a 
   ]);
 });
 
+test.each([
+  ["Primary", "itself", "kubectl get etcdusers"],
+  ["Primary", "its partner", "kubectl kvorum copy-users x"],
+  ["Standby", "itself", "kubectl kvorum copy-users y"],
+  ["Standby", "its partner", "kubectl get etcdusers"],
+])("a %s that misses an EtcdUser in %s advises %s", (role, site, command) => {
+  const partner = { ...PARTNER.partner, role, ...(site === "itself" && { missingUsers: ["app"] }) };
+  const conditions = [condition("UsersMissing", "True", "UsersMissing")];
+  const { problems } = summarize({ spec: PARTNER, status: { partner }, conditions });
+  expect(problems.map((problem) => problem.command)).toEqual([expect.stringContaining(command)]);
+});
+
 test("a message cannot break its line or control the terminal", () => {
   const conditions = [{ ...condition("Degraded", "True", "ObjectRefused"), message: "a\n  b\u001B[2J" }];
   expect(text({ conditions })).toContain("ObjectRefused: a b\\x1b[2J. Follow");
