@@ -307,6 +307,16 @@ groups:
           description: The condition SwitchoverPossible names the cause and the remedy.
           runbook_url: docs/runbooks/two-sites.md#switchoverblocked
 
+      - alert: KvorumUsersMissing # A user has an EtcdUser in only one site
+        expr: max by (namespace, cluster) (kvorum_cluster_condition{type="UsersMissing"}) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: EtcdCluster {{ $labels.cluster }} and its partner have different EtcdUsers.
+          description: One site issues no Secret for some users. The condition UsersMissing names them and the remedy.
+          runbook_url: docs/runbooks/two-sites.md#usersmissing
+
       - alert: KvorumStandbyLagging # The standby is not known to be level with its primary
         expr: min by (namespace, cluster) (kvorum_cluster_condition{type="StandbyInSync"}) < 1
         for: 5m

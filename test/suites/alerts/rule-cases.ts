@@ -384,6 +384,11 @@ export const CASES: readonly RuleCase[] = [
     firing: [{ alert: "KvorumFailoverImpeded", summary: "EtcdCluster db and its partner could not fail over." }],
   },
   {
+    name: "one site lacks an EtcdUser",
+    series: { [clusterSeries("condition", ',type="UsersMissing"')]: constant(1) },
+    firing: [{ alert: "KvorumUsersMissing", summary: "EtcdCluster db and its partner have different EtcdUsers." }],
+  },
+  {
     name: "a switchover would be refused",
     series: { [reasonSeries("SwitchoverPossible", "SwitchoverBlocked")]: constant(1) },
     firing: [{ alert: "KvorumSwitchoverBlocked", summary: "EtcdCluster db and its partner could not switch over." }],
