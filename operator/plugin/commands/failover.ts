@@ -32,6 +32,7 @@ import {
   lateRevocations,
   recordRevocations,
   revocationPlan,
+  withUsers,
 } from "../standby/revocations.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 import { replacementOf } from "../../types/cluster/seeding-schema.ts";
@@ -87,14 +88,15 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
   const { member } = isRefused ? flags : failoverChoice(cluster, flags);
   const store = flags.store === undefined ? undefined : await chooseStore(session, cluster.metadata.name, flags.store);
   const access = await readOldAccess(old, flags);
-  const revocations = await revocationPlan(site, access);
+  const standby = await withUsers(site, access);
+  const revocations = revocationPlan(standby, access);
   const lost = await lostWrites(site, old, member);
   const lines = [...(await failoverWarning(session, cluster, store)), ...revocations, ...lost.lines];
   session.printNote(
     [`This makes ${cluster.metadata.name} the primary.`, ...lines, fencePlan(site, old, flags)].join("\n"),
   );
   if (flags.dryRun && isRefused) return;
-  const revoked = await confirmRevocations(site, access, flags);
+  const revoked = await confirmRevocations(standby, access, flags);
   if (lost.revisions === 0 && !flags.yes && !flags.dryRun) await requireNoNewLoss(site, old, member);
   const fenced = typeof old === "string" || flags.dryRun ? undefined : old;
   const hasStopped = fenced !== undefined && (await fence(fenced));
@@ -106,7 +108,7 @@ async function failOver(original: Site, old: OldSite, flags: Flags): Promise<voi
       const last = await readOldAccess(fenced, flags);
       const allowed = typeof last === "string" ? access : last;
       await recordRevocations({ session, cluster: current }, allowed, revoked);
-      if (typeof allowed !== "string") await copyPasswords(site, allowed);
+      if (typeof allowed !== "string") await copyPasswords(standby, allowed);
     }
     await makeChange(session, flags, fenced ? markingReplaced(change, site, fenced, hasStopped) : change);
   } catch (error) {

@@ -14,14 +14,25 @@ import { partnerName } from "./failover-advice.ts";
 import type { Site } from "./partner-site.ts";
 import { readAccess, type SiteAccess } from "./read-access.ts";
 
+/** A site, and the users of its own EtcdUsers. A standby without its primary cannot read the users in its data. */
+export interface SiteWithUsers extends Site {
+  readonly users: readonly AllowedUser[];
+}
+
+/** Reads a site's users, if there is an old primary to compare them with. */
+export async function withUsers(site: Site, allowed: SiteAccess | string): Promise<SiteWithUsers> {
+  const own = typeof allowed === "string" ? allowed : await readAccess(site, { omitsStale: false });
+  return { ...site, users: typeof own === "string" ? [] : own.users };
+}
+
 /** Says which access a failover takes away. A string is the reason why the old primary was not read. */
-export async function revocationPlan(site: Site, allowed: SiteAccess | string): Promise<readonly string[]> {
+export function revocationPlan(site: SiteWithUsers, allowed: SiteAccess | string): readonly string[] {
   const other = partnerName(site.cluster);
   if (typeof allowed === "string")
     return [`Logins that ${other} has revoked since the last sync will still work, because ${allowed}.`];
   return [
     `The users keep only the access that the EtcdUsers of ${other} allow, and get their passwords. Users that ${other} has deleted are deleted.`,
-    ...(await differences(site, allowed)),
+    ...differences(site, allowed),
   ];
 }
 
@@ -30,11 +41,11 @@ export async function revocationPlan(site: Site, allowed: SiteAccess | string): 
  * of `--revoke`, or else those of the answers.
  */
 export async function confirmRevocations(
-  site: Site,
+  site: SiteWithUsers,
   allowed: SiteAccess | string,
   { revoke, yes, dryRun }: ChangeFlags & { readonly revoke?: readonly string[] },
 ): Promise<readonly string[]> {
-  const undecided = await undecidedUsers(site, allowed);
+  const undecided = undecidedUsers(site, allowed);
   const unknown = revoke?.find((name) => !undecided.includes(name));
   if (unknown !== undefined)
     throw new PluginError(
@@ -52,7 +63,7 @@ export async function confirmRevocations(
 
 /** Warns of what may be a revocation in a site that is fenced only now. The new primary may have changed it instead. */
 export async function lateRevocations(site: Site, allowed: SiteAccess | string): Promise<readonly string[]> {
-  const lines = typeof allowed === "string" ? [] : await differences(site, allowed);
+  const lines = typeof allowed === "string" ? [] : differences(await withUsers(site, allowed), allowed);
   const { name } = site.cluster.metadata;
   const warning = `warning: ${name} has kept its logins. If ${partnerName(site.cluster)} has revoked these, do so in ${name} too:`;
   return lines.length > 0 ? [warning, ...lines] : [];
@@ -86,10 +97,12 @@ export async function recordRevocations(
 }
 
 /** Gives the standby's Secrets the passwords that their users are about to get. A refusal must not stop the failover. */
-export async function copyPasswords(site: Site, allowed: SiteAccess): Promise<void> {
+export async function copyPasswords(site: SiteWithUsers, allowed: SiteAccess): Promise<void> {
   const { session } = site;
+  const changed = allowed.users.filter((user) => user.password && user.password !== findUser(site, user)?.password);
+  if (changed.length === 0) return;
   for (const user of (await listUsers(site).catch(ignoreForbidden)) ?? []) {
-    const password = allowed.users.find(({ name }) => name === userName(user))?.password;
+    const password = changed.find(({ name }) => name === userName(user))?.password;
     if (password === undefined) continue;
     await setPassword(session, user, Buffer.from(password).toString("base64")).catch((error: unknown) => {
       if (!(error instanceof KubeError)) throw error;
@@ -99,13 +112,11 @@ export async function copyPasswords(site: Site, allowed: SiteAccess): Promise<vo
   }
 }
 
-/** Compares the EtcdUsers of the two sites. A standby without its primary cannot read the users in its data. */
-async function differences(site: Site, allowed: SiteAccess): Promise<readonly string[]> {
+/** Compares the EtcdUsers of the two sites. */
+function differences(site: SiteWithUsers, allowed: SiteAccess): readonly string[] {
   const other = partnerName(site.cluster);
-  const own = await readAccess(site, { omitsStale: false });
   const list = (text: string, differs: (user: AllowedUser, old: AllowedUser | undefined) => boolean): string[] => {
-    const users = typeof own === "string" ? [] : own.users;
-    const names = users.filter((user) => differs(user, findUser(allowed, user))).map(({ name }) => name);
+    const names = site.users.filter((user) => differs(user, findUser(allowed, user))).map(({ name }) => name);
     return names.length > 0 ? [`  ${text} in ${other}: ${names.join(", ")}`] : [];
   };
   const turnsAuthOn = allowed.isAuthEnabled && site.cluster.status?.auth?.enabled !== true;
@@ -119,16 +130,15 @@ async function differences(site: Site, allowed: SiteAccess): Promise<readonly st
 }
 
 /** Lists the users that have an EtcdUser only in the standby's site. It may never have been copied, so they stay. */
-async function undecidedUsers(site: Site, allowed: SiteAccess | string): Promise<readonly string[]> {
+function undecidedUsers({ users }: SiteWithUsers, allowed: SiteAccess | string): readonly string[] {
   if (typeof allowed === "string") return [];
-  const own = await readAccess(site, { omitsStale: false });
-  return typeof own === "string" ? [] : own.users.filter((user) => isUndecided(allowed, user)).map(({ name }) => name);
+  return users.filter((user) => isUndecided(allowed, user)).map(({ name }) => name);
 }
 
 function isUndecided(allowed: SiteAccess, user: AllowedUser): boolean {
   return !findUser(allowed, user) && !allowed.deleted.includes(user.name);
 }
 
-function findUser({ users }: SiteAccess, { name }: AllowedUser): AllowedUser | undefined {
+function findUser({ users }: Pick<SiteAccess, "users">, { name }: AllowedUser): AllowedUser | undefined {
   return users.find((user) => user.name === name);
 }

@@ -52,6 +52,14 @@ test("failover names the revocations, and records them before its request", asyn
   expect(recorded()).toEqual({ quorumLostAt, isAuthEnabled: true, users: [app], deleted: ["gone"] });
 });
 
+test("failover reads a Secret of the standby once, unless it has to change it", async () => {
+  revokeInEast();
+  for (const site of [east, west]) addUser(site, "same", { password: "same" });
+  expect((await run(FAILOVER)).code).toBe(0);
+  const reads = west.kube.calls.filter(({ verb, resource }) => verb === "get" && resource.endsWith("secrets"));
+  expect(["same", "app"].map((secret) => reads.filter(({ name }) => name === secret).length)).toEqual([1, 2]);
+});
+
 test("failover continues if it may not change a Secret, and names that", async () => {
   revokeInEast();
   forbid(west, "secrets", "patch");
