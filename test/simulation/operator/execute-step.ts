@@ -150,8 +150,6 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
       return [(world) => backUp(world, step)];
     case "GrantAdopt":
       return [(world) => adopt(world, step.podUid)];
-    case "MarkClaim":
-      throw new Error("a cluster without a partner or older volumes has no claim to mark");
     case "TakeClaim":
       return [(world) => adoptClaim(world, step.uid)];
     case "GrantSeed":
@@ -193,6 +191,8 @@ function effectsOf(step: Step, cached: World, hasConflict: boolean): readonly Ef
     case "VerifyData":
       return [(world) => beginPass(world, step.podUid, step.request)];
     case "DeletePod":
+    // The model has no kept copies, so a person releases each one at once.
+    case "MarkClaim":
     case "DeleteClaim":
       return [(world) => deleteObject(world, step.uid)];
     case "AddLearner":

@@ -130,6 +130,7 @@ const BLOCKED_REASONS: readonly string[] = [
   "Resuming",
   "RecoveryBlocked",
   "BootstrapInterrupted",
+  "RestoreFailed",
   "AdoptionBlocked",
   "Bootstrapping",
   "RolloutBlocked",

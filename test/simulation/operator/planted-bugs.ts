@@ -211,7 +211,13 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "assumes that a restore can always be rolled back",
     plan: ({ replacement, ...rest }) =>
-      plan({ ...rest, replacement: replacement && { wayBack: { clusterID: "c0" }, ...replacement } }),
+      plan({
+        ...rest,
+        replacement: replacement && {
+          ...(!rest.recorded.clusterId && { wayBack: { clusterID: "c0" } }),
+          ...replacement,
+        },
+      }),
     violation: /data are given back, and there are none/,
     members: 1,
     faults: 3,

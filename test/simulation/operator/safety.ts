@@ -41,7 +41,10 @@ export function checkDecision(world: World, { step, reason, message, operation }
   // The transfer from a damaged leader, and the restart of a pod that refuses to start, belong to no operation.
   const isAside = reason === "DataDamaged" || (step.kind === "DeletePod" && isRefusing(world, step.uid));
   // The former volumes are retired beside a join, whose record stays.
-  const isBesideJoin = world.recorded.restoring && ["DeleteClaim", "EndReplacement"].includes(step.kind) && operation;
+  const isBesideJoin =
+    (world.recorded.restoring || !isFresh) &&
+    ["DeleteClaim", "MarkClaim", "EndReplacement"].includes(step.kind) &&
+    operation;
   mustHold(
     needsNoRecord || isAside || isBesideJoin || operation?.phase === step.kind,
     `${step.kind} was not written down as what is in flight`,
@@ -140,6 +143,7 @@ function checkWithoutQuorum(world: World, step: Step): void {
     step.kind === "DeletePod" && (isCreatedByRollout(world, step.uid) || isRefusing(world, step.uid));
   mustHold(
     isScaleUp ||
+      (world.recorded.restoring && ["MarkClaim", "EndReplacement"].includes(step.kind)) ||
       isRolloutRestart ||
       ["None", "Wait", "ApplyObject", "BackUpSurvivor", "BeginReplacement", ...ADOPTION_STEPS].includes(step.kind),
     `${step.kind} while the quorum is lost`,

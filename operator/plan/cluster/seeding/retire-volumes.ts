@@ -10,9 +10,9 @@ import { keptCopies } from "../storage/kept-copies.ts";
 import { claimsWithRole, firstFormerOrdinal, volumeRole } from "../storage/volume-role.ts";
 import { hasQuorum } from "../quorum.ts";
 import { newestFirst } from "./replaced-volumes.ts";
-import { podAt, unhealthyPodMessage } from "../member-pod.ts";
+import { podAt } from "../member-pod.ts";
 import { unlessBackingOff } from "../refusal-backoff.ts";
-import { seedingOperation, seedOrdinal } from "./seed.ts";
+import { seedingOperation } from "./seed.ts";
 
 /**
  * Backs up and deletes the former volumes while the seed serves, and then ends the replacement. `unlessLastCopy` keeps each
@@ -41,7 +41,7 @@ export function retireVolumes(observation: Observation, replacement: Replacement
  */
 export function endAfterLoss(observation: Observation, replacement: Replacement): Decision {
   const { cause, isAbandoned } = replacement;
-  const loss = `the new data has stopped serving (${unhealthyPodMessage(observation, seedOrdinal(observation))})`;
+  const loss = "the new data has stopped serving";
   // The EtcdRestore reads its failure from the record.
   if (observation.recorded.clusterId !== undefined && (cause !== "Restore" || isAbandoned))
     return takeFormerClaim(observation) ?? finish(observation, replacement, loss);

@@ -1,7 +1,7 @@
 import { firstOrdinalWithout } from "../../../types/cluster/ordinal-limit.ts";
 import { podName } from "../../../types/names.ts";
 import { operationFor } from "../make-decision.ts";
-import { claimAt, faultsOf, hasFreshVolume, podAt } from "../member-pod.ts";
+import { claimAt, faultsOf, podAt } from "../member-pod.ts";
 import type { Observation, Pod } from "../observation.ts";
 import type { Operation } from "../operation.ts";
 import { keptCopies } from "../storage/kept-copies.ts";
@@ -35,7 +35,8 @@ export function hasSeedStarted(observation: Observation): boolean {
 export function isSeedLost(observation: Observation): boolean {
   const [pod, claim] = [podAt(observation, seedOrdinal(observation)), claimAt(observation, seedOrdinal(observation))];
   if (observation.replacement?.source === "Snapshot" && claim?.isRestored !== true) return true;
-  return pod !== undefined && (hasFreshVolume(pod) || faultsOf(pod).refusesToStart === true);
+  const volume = pod?.process.kind === "Waiting" ? pod.process.volume : undefined;
+  return volume === "Empty" || volume === "Lost" || faultsOf(pod).refusesToStart === true;
 }
 
 /**

@@ -50,6 +50,7 @@ test.each([
   ["has a new claim", { ...committed(), claims: [claim(0)] }, "Lost"],
   ["has lost its data", { ...committed(), pods: [waiting(0, "Lost")] }, "Lost"],
   ["refuses to start before its ID is known", { ...permitted({ started: true }), pods: [REFUSING] }, "Lost"],
+  ["needs its permit again", { ...permitted({ started: true }), pods: [waiting(0, "Granted")] }, "Permit"],
   ["has been silent for four minutes", { ...committed(ago(4)), pods: [unreachable(0)] }, "Serve"],
   ["has been silent for five minutes", { ...committed(ago(5)), pods: [unreachable(0)] }, "Lost"],
   ["serves again", { ...committed(ago(5)), pods: [pod(0)], members: [voter(0)] }, "Retire"],
