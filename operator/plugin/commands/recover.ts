@@ -14,7 +14,7 @@ import { unseenPartner } from "../standby/unseen-partner.ts";
 import { warnIfStale } from "../status/stale-status.ts";
 
 const NEWER_DATA_ADVICE =
-  "If another member has newer data, repeat this command without --member to keep that data, or name that member in --instead-of";
+  "If other members have newer data, repeat this command without --member to keep that data, or name all of them in --instead-of";
 
 /** Registers `kubectl kvorum recover CLUSTER`. */
 export function addRecover(program: Command, open: OpenSession): void {

@@ -87,7 +87,7 @@ async function insistOnOlderMember(test: TestCase): Promise<void> {
   await leaveOnlyLaggingMember(test, "second/");
   const named = ["recover", "x", "--member=x-0", "--yes"];
   const blocked = await runPlugin(test, named);
-  const [, newer] = /error: RecoveryBlocked.*?(x-[12])/.exec(blocked.stderr) ?? [];
+  const [, newer] = /error: RecoveryBlocked.*?insteadOf to ([\w,-]+)/.exec(blocked.stderr) ?? [];
   test.check(blocked.code === 1 && newer !== undefined, `a recovery from an older member stops${blocked.text}`);
   const { code, stdout, text } = await runPlugin(test, [...named, `--instead-of=${newer}`]);
   test.check(code === 0 && (await countKeys(test, "second/")) === 0, `it continues once a person insists${text}`);

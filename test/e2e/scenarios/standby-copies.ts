@@ -92,7 +92,7 @@ async function losePromotedDisk(two) {
   await waitUntil("east-0 serves alone", async () => (await two.cluster("east")).status.oldCopyUID, WAIT);
   await sites.east.kubectl("delete", "pvc/data-east-0", "pod/east-0", "--wait=false");
   const { message } = await two.waitForReason("east", "RecoveryPossible", "SurvivorFound");
-  test.check(message.includes("a copy from before the failover"), "east offers its old copy");
+  test.check(message.includes("a kept copy of earlier data"), "east offers its old copy");
   await two.shell("kubectl kvorum recover east --context east");
   test.check((await countKeys(two, "east", "/app/kept")) === WRITES, `the promoted copy has the ${WRITES} writes`);
 }

@@ -40,7 +40,7 @@ export const SEEDING_MUTANTS: readonly Mutant[] = [
   {
     name: "seeding-recovery-named-older",
     rule: "A recovery from an older member waits for a person.",
-    file: `${SEEDING}/preserve-volumes.ts`,
+    file: `${SEEDING}/newer-data.ts`,
     find: "!isGivenUp(recovery, name)",
     replace: "false",
     tests: EXPLORATION,

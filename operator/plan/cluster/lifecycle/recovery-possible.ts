@@ -114,12 +114,17 @@ function withoutSurvivor(observation: Observation, lostAt: string): Update {
     return { type, status: "False", reason: "NoSurvivor", message };
   }
   const advice = `If the members' volumes cannot return, set spec.recovery: {member: ${copies[0].name}, quorumLostAt: "${lostAt}"}`;
-  const sentences = [...copies.map(describeCopy), ...blindSpot(observation), advice];
+  const sentences = [
+    ...copies.map(describeCopy),
+    "If a backup is newer, restore it in place instead",
+    ...blindSpot(observation),
+    advice,
+  ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
 
 function describeCopy({ name }: Pod): string {
-  return `${name} has a copy from before the failover; all later revisions would be lost`;
+  return `${name} has a kept copy of earlier data; all later revisions would be lost`;
 }
 
 /** Returns a sentence about the other site, if that has more data than this one. */

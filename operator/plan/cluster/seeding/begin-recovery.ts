@@ -13,7 +13,7 @@ import { type Survivor, majoritySurvives, runningMembers, survivors } from "../l
 import { hasDiverged } from "../partner/site-members.ts";
 import { hasOwnCorruptAlarm } from "../../../types/cluster/corrupt-alarm.ts";
 import { firstRows, newestFirst } from "./replaced-volumes.ts";
-import { giveUpAdvice, isGivenUp, membersToGiveUp, newerDataMessage } from "./newer-data.ts";
+import { type MemberData, giveUpAdvice, isGivenUp, membersToGiveUp, newerDataMessage } from "./newer-data.ts";
 import { plannedStop } from "../planned-stop.ts";
 import { seedingOperation } from "./seed.ts";
 
@@ -71,16 +71,13 @@ function newerMember(observation: Observation, recovery: Recovery, chosen: Survi
   if (recovery.member === undefined && !recovery.isInPlace && hasDiverged(observation))
     return "the members may have two histories, whose logs cannot be compared: set spec.recovery.member";
   const open = membersToGiveUp(observation, recovery, chosen).filter(({ name }) => !isGivenUp(recovery, name));
-  if (!open[0]) return undefined;
-  const { name, ordinal, process } = open[0];
-  const insist = giveUpAdvice(
-    recovery,
-    open.map((pod) => pod.name),
+  const doubtful = open.find(
+    ({ ordinal, process }) => memberDamage(observation, ordinal) ?? hasOwnCorruptAlarm(process),
   );
-  if (memberDamage(observation, ordinal) || hasOwnCorruptAlarm(process))
-    return `${name} has writes that ${chosen.name} lacks, but its data may be wrong: to continue without them, ${insist}`;
-  const named = { name: chosen.name, revision: chosen.process.revision };
-  return newerDataMessage({ name, revision: process.revision }, named, insist);
+  if (doubtful)
+    return `${doubtful.name} has writes that ${chosen.name} lacks, but its data may be wrong: to continue without them, ${giveUpAdvice(recovery, open)}`;
+  const dataOf = ({ name, process }: Survivor): MemberData => ({ name, revision: process.revision });
+  return newerDataMessage(recovery, open.map(dataOf), dataOf(chosen));
 }
 
 function notSurvivorMessage(observation: Observation, { member }: Recovery): string {

@@ -6,7 +6,8 @@ import { claimAt } from "../member-pod.ts";
 import type { Observation } from "../observation.ts";
 import type { Recovery } from "./replacement.ts";
 
-type MemberData = { readonly name: string; readonly revision: number };
+/** A pod, and the revision of its data. */
+export type MemberData = { readonly name: string; readonly revision: number };
 
 /** Lists the running members with newer data than `chosen` that a request has to name in `insteadOf`. */
 export function membersToGiveUp(
@@ -30,12 +31,19 @@ export function isGivenUp(recovery: Recovery | undefined, pod: string): boolean 
 }
 
 /** Says how to give up the data of these pods too. */
-export function giveUpAdvice(recovery: Recovery | undefined, pods: readonly string[]): string {
-  return `set spec.recovery.insteadOf to ${[...new Set([...givenUpPods(recovery?.insteadOf), ...pods])].join(",")}`;
+export function giveUpAdvice(recovery: Recovery | undefined, pods: readonly { readonly name: string }[]): string {
+  return `set spec.recovery.insteadOf to ${[...new Set([...givenUpPods(recovery?.insteadOf), ...pods.map(({ name }) => name)])].join(",")}`;
 }
 
-/** Shows a person a newer member beside the named one, and how to choose between them. */
-export function newerDataMessage(newer: MemberData, named: MemberData, insist: string): string {
-  const cause = `${newer.name} (revision ${String(newer.revision)}) has newer data than ${named.name} (revision ${String(named.revision)})`;
-  return `${cause}: remove spec.recovery.member to continue with the newest data; to continue with ${named.name} anyway, ${insist}`;
+/** Shows a person the newer members that a request has not given up, and how to choose. Returns undefined if there is none. */
+export function newerDataMessage(
+  recovery: Recovery,
+  newer: readonly MemberData[],
+  named: MemberData,
+): string | undefined {
+  const open = newer.filter(({ name }) => !isGivenUp(recovery, name));
+  if (open.length === 0) return undefined;
+  const text = ({ name, revision }: MemberData): string => `${name} (revision ${String(revision)})`;
+  const cause = `${open.map(text).join(" and ")} ${open.length > 1 ? "have" : "has"} newer data than ${text(named)}`;
+  return `${cause}: remove spec.recovery.member to continue with the newest data; to continue with ${named.name} anyway, ${giveUpAdvice(recovery, open)}`;
 }

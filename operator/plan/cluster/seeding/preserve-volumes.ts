@@ -97,7 +97,7 @@ function awaitFailure(observation: Observation, replacement: Replacement, { ordi
     return wait("RestoringVolume", `the restore is about to roll back, because ${failure}`, RETRY_MS.pod, operation);
   const pod = podName(observation.cluster.name, ordinal);
   if (isGivenUp(observation.recovery, pod)) return undefined;
-  const insist = `to continue without that data and keep its volume, ${giveUpAdvice(observation.recovery, [pod])}`;
+  const insist = `to continue without that data and keep its volume, ${giveUpAdvice(observation.recovery, [{ name: pod }])}`;
   const message = `${pod} may have the newest data, but has no backup: remove the cause, and increase spec.recovery.attempt; ${insist}. ${failure}`;
   return wait("RecoveryBlocked", message, RETRY_MS.pod, operation);
 }
@@ -119,15 +119,11 @@ function chooseSource(observation: Observation, replacement: Replacement, ordina
   const [newest, own] = [sources[0], sources.find((snapshot) => snapshot.ordinal === survivor)];
   if (!newest || !own || compareSnapshots(newest, own) <= 0) return choose(own);
   if (recovery?.member === undefined) return choose(newest);
-  const open = sources
+  const newer = sources
     .filter((snapshot) => compareSnapshots(snapshot, own) > 0)
-    .map((snapshot) => ({ name: podName(cluster.name, snapshot.ordinal), revision: snapshot.revision }))
-    .filter(({ name }) => !isGivenUp(recovery, name));
-  if (!open[0]) return choose(own);
-  const insist = giveUpAdvice(
-    recovery,
-    open.map(({ name }) => name),
-  );
-  const message = newerDataMessage(open[0], { name: recovery.member, revision: own.revision }, insist);
-  return wait("RecoveryBlocked", message, RETRY_MS.pod, seedingOperation(observation));
+    .map((snapshot) => ({ name: podName(cluster.name, snapshot.ordinal), revision: snapshot.revision }));
+  const message = newerDataMessage(recovery, newer, { name: recovery.member, revision: own.revision });
+  return message === undefined
+    ? choose(own)
+    : wait("RecoveryBlocked", message, RETRY_MS.pod, seedingOperation(observation));
 }

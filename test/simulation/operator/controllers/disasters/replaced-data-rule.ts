@@ -30,7 +30,7 @@ export class ReplacedDataRule {
     for (const volume of removed) {
       const seed = this.#lastSeed(volume.site);
       if (seed?.discards && volume.incarnation !== seed.incarnation) continue;
-      if (this.#isSavedPartly(volume))
+      if (this.#isSavedPartly(volume) && !(seed?.isPromoted && seed.claimUid === volume.claimUid))
         throw new BrokenRule(
           "partial snapshot",
           `the volume of ${volume.pod} is gone, although its snapshot is partial`,

@@ -73,7 +73,7 @@ export class ReplacementCourse extends DisasterCourse {
     await this.play("repairStores");
     await this.play("startPods", [site]);
     for (let attempt = 0; attempt < MAX_ATTEMPTS && !isDone(); attempt++) {
-      const isCopy = moves.condition(site, "RecoveryPossible").message.includes("a copy from before the failover");
+      const isCopy = moves.condition(site, "RecoveryPossible").message.includes("a kept copy of earlier data");
       const request = [site, "Newest", isCopy ? undefined : "s"];
       if (this.#isRestoreAdvised && (await this.play("restore", [site]))) continue;
       if ((await this.play(choice, [site])) || (await this.play("recoverFrom", request))) continue;

@@ -1,4 +1,4 @@
-import { expect, onTestFinished, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { LABELS } from "../../../../../operator/types/names.ts";
 import { etcdCluster, etcdRestore, PLAIN } from "../../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "../scenarios.ts";
@@ -56,14 +56,15 @@ const PROCEDURES = [
   })),
 ];
 
-test.each(PROCEDURES)("an upgrade from each earlier format finishes $name at every step", async (procedure) => {
-  const rounds = await run(procedure, Infinity);
-  expect(rounds.length).toBeGreaterThan(2);
-  for (const [commit, storeAsEarlier] of Object.entries(EARLIER_FORMATS))
+describe.each(Object.entries(EARLIER_FORMATS))("an upgrade from %s", (_, storeAsEarlier) => {
+  test.each(PROCEDURES)("finishes $name at every step", async (procedure) => {
+    const rounds = await run(procedure, Infinity);
+    expect(rounds.length).toBeGreaterThan(2);
     for (const round of rounds)
       await run(procedure, round, storeAsEarlier).catch((error) => {
-        throw new Error(`after an upgrade from ${commit} in round ${round}`, { cause: error });
+        throw new Error(`after an upgrade in round ${round}`, { cause: error });
       });
+  });
 });
 
 test("outdated CRDs cost a stored restore nothing, and an event says to update them", async () => {

@@ -119,7 +119,7 @@ test("names the silent members of a standby before a failover", () => {
   expect(messageWith(cutOff(1), waiting(2, "Empty"))).not.toContain("may have later writes");
 });
 
-test("offers a copy from before the failover in the members' rows once no member has data", () => {
+test("offers a kept copy of earlier data in the members' rows once no member has data", () => {
   const former = { clusterUid: "u", clusterId: "c0" };
   const lost = observed(2, {
     members: undefined,
@@ -129,7 +129,7 @@ test("offers a copy from before the failover in the members' rows once no member
   });
   expect(withSurvivors([{ name: "x-0" }, { name: "x-1" }], lost, QUORUM_LOST)).toEqual([
     { name: "x-0" },
-    { name: "x-1", survivor: { rank: 1, message: expect.stringContaining("x-1 has a copy from before the failover") } },
+    { name: "x-1", survivor: { rank: 1, message: expect.stringContaining("x-1 has a kept copy of earlier data") } },
   ]);
 });
 

@@ -138,6 +138,11 @@ describe("a recovery", () => {
     expect(consenting("x-1, x-2").step).toEqual(choose(0, "running"));
   });
 
+  test("names every newer member", () => {
+    const { message } = recovering(NEWER.with(2, snapshot(2, { raftIndex: 15 })), { member: "x-0" });
+    expect(message).toMatch(/^x-1 .* and x-2 .* have newer data than x-0/);
+  });
+
   test.each([undefined, "x-2"])("stops for a person who has named an older member, instead of %s", (insteadOf) => {
     expect(recovering(NEWER, { member: "x-0", insteadOf })).toMatchObject({
       step: { kind: "Wait" },
