@@ -100,7 +100,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
     file: "operator/plan/user/user-corrections.ts",
     find: "users.deleted.has(user)",
     replace: "true",
-    tests: REVOCATIONS,
+    tests: "test/simulation/operator/controllers/disasters/exploration-of-users.test.ts",
   },
   {
     name: "access-revoked-users",
