@@ -1,5 +1,4 @@
 import { keyOf, keyText } from "../../../kube/object-key.ts";
-import { must } from "../../../../server/base/assert.ts";
 import {
   type RequestedFields,
   begunStatus,
@@ -40,7 +39,9 @@ export const SEEDING_RECORDS = {
     await recordSeeding(context, ({ permit: _revoked, ...seeding }) => seeding);
   },
   async LatchSeedStarted(_, context) {
-    await recordSeeding(context, (seeding) => ({ ...seeding, permit: { ...must(seeding.permit), started: true } }));
+    await recordSeeding(context, (seeding) =>
+      seeding.permit ? { ...seeding, permit: { ...seeding.permit, started: true } } : seeding,
+    );
   },
   LatchCluster: ({ clusterId }, context) =>
     writeStatus(context, (status) => committedStatus(status, clusterId, context.dependencies.clock.unixMs())),

@@ -1,4 +1,3 @@
-import { must } from "../../../../server/base/assert.ts";
 import { covers } from "../../../kube/covers.ts";
 import { clusterKind } from "../../../kube/kvorum-kinds.ts";
 import { patchStatus } from "../../../kube/patch-status.ts";
@@ -26,7 +25,8 @@ export async function recordStatus<Context extends Pick<StepContext, "dependenci
 /** Changes `status.seeding` in the same way. */
 export function recordSeeding(context: StepContext, change: (seeding: Seeding) => Seeding): Promise<StepContext> {
   const { status } = context.cluster;
-  return recordStatus(context, { ...status, seeding: change(must(status?.seeding)) });
+  if (!status?.seeding) throw new StepError("the cluster is not being seeded");
+  return recordStatus(context, { ...status, seeding: change(status.seeding) });
 }
 
 /** Changes the status in the same way, as the last action of a step. */

@@ -66,6 +66,8 @@ function unnamedCorruptMember({ member }: Recovery, { name, process }: Survivor)
   return `${name} has the CORRUPT alarm: get an intact member running or, to accept its data, set spec.recovery.member to ${name}`;
 }
 
+const dataOf = ({ name, process }: Survivor): MemberData => ({ name, revision: process.revision });
+
 /** Describes a running member whose newer data a person has to decide on. */
 function newerMember(observation: Observation, recovery: Recovery, chosen: Survivor): string | undefined {
   if (recovery.member === undefined && !recovery.isInPlace && hasDiverged(observation))
@@ -76,7 +78,6 @@ function newerMember(observation: Observation, recovery: Recovery, chosen: Survi
   );
   if (doubtful)
     return `${doubtful.name} has writes that ${chosen.name} lacks, but its data may be wrong: to continue without them, ${giveUpAdvice(recovery, open)}`;
-  const dataOf = ({ name, process }: Survivor): MemberData => ({ name, revision: process.revision });
   return newerDataMessage(recovery, open.map(dataOf), dataOf(chosen));
 }
 
