@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CLUSTER_CONDITIONS } from "../../../../operator/types/cluster/cluster-condition-types.ts";
 import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { etcdBackup, etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { etcdBackup, etcdCluster, etcdUser } from "../../../support/operator/operator-objects.ts";
 import { damageDisk } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import { addStandby, createFirstSite } from "./two-sites.ts";
@@ -10,13 +10,15 @@ let simulation;
 beforeEach(async () => void (simulation = await Simulation.start()));
 afterEach(() => simulation.stop());
 
-test("a standby with a policy, a colocated majority, a kept copy and a damaged member reports every condition", async () => {
+test("a standby with a policy, a missing user, a colocated majority, a kept copy and a damaged member reports every condition", async () => {
   const { objects, environment } = simulation;
   environment.nodes.allowsSharing = true;
   for (const node of ["a", "b"]) environment.nodes.add(node, node);
   const spec = { replicas: 3, limits: [{ prefix: "/a/", bytes: "1Mi" }] };
   await createFirstSite(simulation, spec);
   await addStandby(simulation, spec);
+  objects.create("users", etcdUser({ clusterRef: { name: "x" }, name: "app" }, "x-app"));
+  await simulation.settle();
   const { labels } = objects.get("claims", "data-y-2").metadata;
   const metadata = { name: "data-y-3", labels, annotations: { [ANNOTATIONS.keptCopy]: "true" } };
   objects.create("claims", { ...objects.get("claims", "data-y-2"), metadata });
