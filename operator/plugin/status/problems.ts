@@ -43,7 +43,7 @@ const WITHOUT_PARTNER = ["NoStandby", "PartnerDiverged", "PartnerUnreachable"];
  */
 const REPETITIONS: Readonly<Record<string, readonly string[]>> = {
   TwoPrimaries: [...WITHOUT_PARTNER, "PartnerIsPrimary", "OldPrimaryNotFenced"],
-  PartnerIsPrimary: [...WITHOUT_PARTNER, "QuorumLost", "Fenced", "Paused"],
+  PartnerIsPrimary: [...WITHOUT_PARTNER, "QuorumLost", "Fenced", "Paused", "RestoreBlocked", "RecoveryBlocked"],
   Fenced: [...WITHOUT_PARTNER, "StandbyBehind", "FailoverImpeded", "Paused"],
   OldPrimaryNotFenced: WITHOUT_PARTNER,
   StatusStale: ["NotObserved"],

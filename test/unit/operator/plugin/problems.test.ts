@@ -72,6 +72,14 @@ test.each([
     },
     "Critical TwoPrimaries",
   ],
+  ...["RestoreBlocked", "RecoveryBlocked"].map((reason) => [
+    `${reason} in a site that was replaced`,
+    {
+      spec: PARTNER,
+      conditions: [condition("Progressing", "False", reason), condition("Degraded", "True", "PartnerIsPrimary")],
+    },
+    "Critical PartnerIsPrimary",
+  ]),
   [
     "an old primary without a fence",
     { spec: PARTNER, status: FAILED_OVER, conditions: NO_STANDBY },
