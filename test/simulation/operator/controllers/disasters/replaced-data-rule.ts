@@ -70,8 +70,10 @@ export class ReplacedDataRule {
     }
   }
 
-  #isSavedPartly({ claimUid }) {
-    return this.#snapshots.values().some((snapshot) => snapshot.claimUid === claimUid && snapshot.manifest.logTrouble);
+  /** A volume that has been promoted since such a snapshot holds another cluster's data. */
+  #isSavedPartly({ claimUid, raft }) {
+    const own = this.#snapshots.values().filter((snapshot) => snapshot.claimUid === claimUid && snapshot.raft === raft);
+    return own.some(({ manifest }) => manifest.logTrouble);
   }
 
   #lastSeed(site) {
