@@ -2,6 +2,7 @@ import { covers } from "../kube/covers.ts";
 import type { EtcdCluster } from "../types/cluster/etcd-cluster.ts";
 import { followsPartner } from "../types/cluster/partner-state.ts";
 import { runbookSuffix } from "../types/cluster/runbook.ts";
+import { lastClusterId } from "../types/cluster/seeding-schema.ts";
 import { findCondition } from "../types/condition.ts";
 import { formatBytes } from "../../server/base/format-bytes.ts";
 import { collectStatusInputs } from "./commands/status.ts";
@@ -23,7 +24,7 @@ export async function recoveryProgress(session: Session, original: EtcdCluster, 
       state: "Failed",
       message: `the first member of ${metadata.name} has failed: "kubectl kvorum status ${metadata.name}" shows the next step`,
     };
-  if (clusterID === undefined || clusterID === formerClusterId(original))
+  if (clusterID === undefined || clusterID === lastClusterId(original.status))
     return clusterProgress(current, FAILURE_REASONS, undefined);
   const refusal = (problem: string): Progress => ({
     state: "Failed",
@@ -45,11 +46,6 @@ export async function recoveryProgress(session: Session, original: EtcdCluster, 
   return { state, message: isOwn ? `${message}\n${wayBack(session, metadata.name, saved)}` : message };
 }
 
-/** Returns the ID that the cluster had before the recovery, which may already have stopped it. */
-function formerClusterId({ status }: EtcdCluster): string | undefined {
-  return status?.clusterID ?? status?.seeding?.wayBack?.clusterID;
-}
-
 function origin({ status }: EtcdCluster): string {
   const { member, revision } = status?.lineage?.parent ?? {};
   const parts = [...(revision === undefined ? [] : [`revision ${String(revision)}`]), ...(member ? [member] : [])];
@@ -60,7 +56,7 @@ function origin({ status }: EtcdCluster): string {
 function cancellation(original: EtcdCluster, current: EtcdCluster, request: object): string | undefined {
   const { metadata, spec, status: { clusterID, seeding, quorumLostAt, partner } = {} } = current;
   if (seeding?.cause === "Restore") return "an in-place restore has replaced the recovery";
-  const isUnchanged = clusterID === formerClusterId(original);
+  const isUnchanged = clusterID === lastClusterId(original.status);
   // Once the rebuild has begun, the removal of the request may come too late to stop it.
   if (!covers(spec.recovery, request) && (isUnchanged || (spec.recovery && clusterID !== undefined)))
     return "spec.recovery was removed, or replaced by another recovery";

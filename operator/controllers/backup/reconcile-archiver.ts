@@ -1,7 +1,8 @@
 import { deleteObject } from "../../kube/delete-object.ts";
 import { claimKind, deploymentKind } from "../../kube/kinds.ts";
 import { keyOf, keyText } from "../../kube/object-key.ts";
-import { archivedClusterId, archiveObstacle, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
+import { archiveObstacle, type ObservedArchiver } from "../../plan/backup/archive-status.ts";
+import { lastClusterId } from "../../types/cluster/seeding-schema.ts";
 import type { JobProblem } from "../../plan/backup/job-outcome.ts";
 import type { ObservedSchedule } from "../../plan/backup/observed-schedule.ts";
 import { archiverDeployment, type ArchiverInputs } from "../../resources/backup/archiver-deployment.ts";
@@ -134,7 +135,7 @@ async function fetchArchiverState(
     const options = { headers: { [POD_UID_HEADER]: pod.metadata.uid }, timeoutMs: STATE_TIMEOUT_MS };
     const { text } = await requestPeer(`${hostUrl(ip, PORTS.metrics)}/state`, options);
     const state = JSON.parse(text) as ArchiverState;
-    return state.archive.clusterID === archivedClusterId(cluster)
+    return state.archive.clusterID === lastClusterId(cluster.status)
       ? { state }
       : notRunning(`${deployment} is being updated`);
   } catch (error) {

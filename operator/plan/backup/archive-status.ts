@@ -1,6 +1,7 @@
 import type { ArchiverState, ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { findCondition, isTrue, timestamp, type ConditionUpdate } from "../../types/condition.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
+import { lastClusterId } from "../../types/cluster/seeding-schema.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import type { ObservedSchedule } from "./observed-schedule.ts";
 import { truncateMessage } from "./status-message.ts";
@@ -33,16 +34,9 @@ export function archiveObstacle(
   const { metadata, status } = cluster;
   if (isTrue(status?.conditions, "Hibernated"))
     return { reason: "Hibernated", message: `EtcdCluster ${metadata.name} is hibernated` };
-  if (archivedClusterId(cluster) !== undefined) return undefined;
+  // The members of a cluster that is being replaced still acknowledge writes at first.
+  if (lastClusterId(cluster.status) !== undefined) return undefined;
   return { reason: "NotFounded", message: `EtcdCluster ${metadata.name} is not bootstrapped yet` };
-}
-
-/**
- * Returns the ID of the cluster to archive. During an in-place restore this is the previous cluster, because its
- * members still acknowledge writes at first.
- */
-export function archivedClusterId({ status }: EtcdCluster): string | undefined {
-  return status?.clusterID ?? status?.seeding?.wayBack?.clusterID;
 }
 
 /**

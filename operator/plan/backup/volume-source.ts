@@ -1,6 +1,6 @@
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import type { BackupSource } from "./backup-source.ts";
-import { replacementOf } from "../../types/cluster/seeding-schema.ts";
+import { lastClusterId, replacementOf } from "../../types/cluster/seeding-schema.ts";
 
 /** The member's volume from which a backup reads. */
 export interface MemberVolume {
@@ -25,9 +25,8 @@ export function volumeSource(
   cluster: EtcdCluster | undefined,
   { member, claim, hasPod, mayBeRetained }: MemberVolume,
 ): BackupSource {
-  const replacement = replacementOf(cluster?.status);
   const clusterId =
-    cluster?.status?.clusterID ?? replacement?.wayBack?.clusterID ?? (mayBeRetained || replacement ? "" : undefined);
+    lastClusterId(cluster?.status) ?? (mayBeRetained || replacementOf(cluster?.status) ? "" : undefined);
   if (!cluster || clusterId === undefined || claim === undefined)
     return {
       kind: "Unavailable",

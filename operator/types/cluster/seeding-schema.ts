@@ -172,6 +172,13 @@ export function replacementOf(status: { readonly seeding?: Seeding } | undefined
   return status?.seeding?.request && (status.seeding as ReplacementRecord);
 }
 
+/** Returns the cluster's ID or, until a replacement has given it a new one, the ID of the cluster that is replaced. */
+export function lastClusterId(
+  status: { readonly clusterID?: string; readonly seeding?: Seeding } | undefined,
+): string | undefined {
+  return status?.clusterID ?? status?.seeding?.wayBack?.clusterID;
+}
+
 /** Checks whether all of the former data is still in place, which holds until the seed gets its permit. */
 export function canRollBack(seeding: Seeding | undefined): boolean {
   return seeding?.wayBack !== undefined && !seeding.permit;

@@ -95,7 +95,7 @@ function judgeByRow(observation: Observation, claim: Claim): Verdict | Doubt {
   const isPromotion = observation.replacement?.source === "Volume";
   return MAY_GO[verdict]
     ? verdict
-    : { doubt: isPromotion ? "the failover could not compare it" : "it has no whole snapshot" };
+    : { doubt: isPromotion ? "it could not be compared with the promoted data" : "it has no whole snapshot" };
 }
 
 function judgeMemberVolume(observation: QuorateObservation, claim: Claim): Verdict | Doubt {

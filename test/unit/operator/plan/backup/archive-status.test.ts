@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import {
-  archivedClusterId,
   archiveObstacle,
   archiveStatus,
   extraBackupCause,
   isWindowImminent,
 } from "../../../../../operator/plan/backup/archive-status.ts";
+import { lastClusterId } from "../../../../../operator/types/cluster/seeding-schema.ts";
 import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 import { at, backupWith, observedSchedule } from "./schedules.ts";
 
@@ -40,8 +40,8 @@ test("a schedule without a cluster has no obstacle to archiving beside its own",
 
 test("the archive follows the previous cluster until the restored one has an ID", () => {
   const seeding = { wayBack: { clusterID: "c0" } };
-  expect(archivedClusterId(cluster({ seeding }))).toBe("c0");
-  expect(archivedClusterId(cluster({ seeding, clusterID: "c1" }))).toBe("c1");
+  expect(lastClusterId({ seeding })).toBe("c0");
+  expect(lastClusterId({ seeding, clusterID: "c1" })).toBe("c1");
 });
 
 const base = (seconds, status = {}, metadata = {}) =>
