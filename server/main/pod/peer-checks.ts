@@ -2,15 +2,10 @@ import { nodeClock } from "../../host/node-clock.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { PeerClient } from "../../transport/peer-client.ts";
 import { peerClientTls, type PeerTlsSettings } from "../listeners/peer-tls.ts";
+import type { PeerCheck } from "./phase.ts";
 
 /** Long enough for etcd to look up the caller's address and each name in its certificate. */
 const TIMEOUT_MS = 10_000;
-
-/** The result of one call to a peer URL. */
-export interface PeerCheck {
-  readonly url: string;
-  readonly error?: string;
-}
 
 /**
  * Returns a function that reports whether this pod can call the given peer URLs with its certificate. Each use returns

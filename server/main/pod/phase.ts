@@ -8,11 +8,16 @@ import type { Pod, VolumeState } from "../../data-dir/permits/volume-verdict.ts"
 import type { Damage } from "../../ports/damage-error.ts";
 import type { RequestedPass } from "../verification/data-verifier.ts";
 import type { HoldReport } from "./compaction-hold.ts";
-import type { PeerCheck } from "./peer-checks.ts";
 import type { ProgressReport } from "./progress-report.ts";
 import type { OperatorReport } from "./operator-report.ts";
 import type { SiteReport } from "./site-report.ts";
 import type { SpaceReport } from "./space-report.ts";
+
+/** The result of one call to a peer URL. */
+export interface PeerCheck {
+  readonly url: string;
+  readonly error?: string;
+}
 
 /** The lifecycle phase of an operator-managed member: waiting, starting or running. */
 export type Phase =
