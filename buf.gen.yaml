@@ -3,7 +3,7 @@ version: v2
 clean: true
 plugins:
   - local: protoc-gen-es
-    out: server/proto/gen
+    out: server/lib/proto/gen
     opt:
       - target=js+dts
       - import_extension=js

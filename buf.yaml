@@ -1,3 +1,3 @@
 version: v2
 modules:
-  - path: server/proto
+  - path: server/lib/proto

@@ -31,7 +31,7 @@ execFileSync(
   },
 );
 // The generated code is JavaScript, which the compiler does not copy.
-cpSync(join(repositoryRoot, "server/proto/gen"), join(stagingFolder, "server/proto/gen"), { recursive: true });
+cpSync(join(repositoryRoot, "server/lib/proto/gen"), join(stagingFolder, "server/lib/proto/gen"), { recursive: true });
 if (!process.argv.includes("--no-packages")) {
   const { buildClientPackage } = await import("./build/client-package.ts");
   buildClientPackage(join(stagingFolder, "packages/client"), flags);

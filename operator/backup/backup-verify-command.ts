@@ -1,4 +1,4 @@
-import { shareWithGroup } from "../../server/host/disk/share-with-group.ts";
+import { shareWithGroup } from "../../server/storage/disk/share-with-group.ts";
 import { fetchedSnapshotPath } from "../types/backup/backup-layout.ts";
 import type { StoreFlags } from "./store/open-store.ts";
 import type { JobEnvironment } from "./job/job-result.ts";

@@ -1,5 +1,5 @@
 import type { X509Certificate } from "node:crypto";
-import { signingAlgorithm } from "../../server/host/x509/signing-algorithm.ts";
+import { signingAlgorithm } from "../../server/security/x509/signing-algorithm.ts";
 import { certificateSubject, type DesiredCertificate } from "../resources/tls/cluster-certificates.ts";
 import { trustsCurrentCAs, renewalMs, replaceableFromMs, caRenewalMs } from "../plan/tls/ca-rotation.ts";
 import { hostNames } from "./host-name.ts";

@@ -1,4 +1,4 @@
-import { issueCertificate, type IssuedCertificate } from "../../server/host/x509/issue-certificate.ts";
+import { issueCertificate, type IssuedCertificate } from "../../server/security/x509/issue-certificate.ts";
 import { certificateSubject, type DesiredCertificate } from "../resources/tls/cluster-certificates.ts";
 import { expiryMs, trustBundle } from "../plan/tls/ca-rotation.ts";
 import { CA_LIFETIME_MS, CLOCK_SKEW_MS } from "../plan/tls/certificate-lifetime.ts";

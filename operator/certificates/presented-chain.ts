@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
-import { CLIENT_AUTH, SERVER_AUTH, verifyChain } from "../../server/host/x509/certificate-chain.ts";
-import { verifyHostname } from "../../server/host/x509/certificate-names.ts";
-import { readCommonName } from "../../server/host/x509/certificate-rules.ts";
-import { readCertificate } from "../../server/host/x509/certificate.ts";
+import { CLIENT_AUTH, SERVER_AUTH, verifyChain } from "../../server/security/x509/certificate-chain.ts";
+import { verifyHostname } from "../../server/security/x509/certificate-names.ts";
+import { readCommonName } from "../../server/security/x509/certificate-rules.ts";
+import { readCertificate } from "../../server/security/x509/certificate.ts";
 import { withoutCurrentTime } from "../types/without-current-time.ts";
 import { parsePemCertificates } from "./secret-data.ts";
 

@@ -1,4 +1,4 @@
-import { issueCertificate } from "../../server/host/x509/issue-certificate.ts";
+import { issueCertificate } from "../../server/security/x509/issue-certificate.ts";
 import { CLOCK_SKEW_MS } from "../plan/tls/certificate-lifetime.ts";
 import { secretText, type SecretData } from "./secret-data.ts";
 

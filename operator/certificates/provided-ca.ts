@@ -1,6 +1,6 @@
 import type { X509Certificate } from "node:crypto";
-import { CLIENT_AUTH, SERVER_AUTH } from "../../server/host/x509/certificate-chain.ts";
-import { readCertificate } from "../../server/host/x509/certificate.ts";
+import { CLIENT_AUTH, SERVER_AUTH } from "../../server/security/x509/certificate-chain.ts";
+import { readCertificate } from "../../server/security/x509/certificate.ts";
 import type { DesiredCertificate } from "../resources/tls/cluster-certificates.ts";
 import { CERTIFICATE_LIFETIME_MS, DAY_MS } from "../plan/tls/certificate-lifetime.ts";
 import { evaluateCertificate } from "./evaluate-certificate.ts";
@@ -88,7 +88,7 @@ export async function copyProvidedCA(provided: SecretData, nowMs: number): Promi
   const isIntermediate = first !== undefined && !isIssuedBy(first, first);
   const pair = { certificate: first?.toString() ?? "", key: secretText(provided, "tls.key") ?? "" };
   // Loaded on demand, because the module takes 25 MB of memory.
-  const { selfSignedCopy } = await import("../../server/host/x509/issue-certificate.ts");
+  const { selfSignedCopy } = await import("../../server/security/x509/issue-certificate.ts");
   const certificate = isIntermediate ? await selfSignedCopy(pair) : pair.certificate;
   return secretData({
     "ca.crt": certificate,

@@ -1,5 +1,5 @@
 import type { X509Certificate } from "node:crypto";
-import { readCommonName } from "../../server/host/x509/certificate-rules.ts";
+import { readCommonName } from "../../server/security/x509/certificate-rules.ts";
 import type { DesiredCertificate } from "../resources/tls/cluster-certificates.ts";
 import { hostNames } from "./host-name.ts";
 import { certificateHosts } from "./evaluate-certificate.ts";

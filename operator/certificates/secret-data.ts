@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { pemCertificates } from "../../server/host/x509/pem-certificates.ts";
+import { pemCertificates } from "../../server/security/x509/pem-certificates.ts";
 import { secretBytes } from "../types/secret-bytes.ts";
 
 /**

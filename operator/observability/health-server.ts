@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
-import { scrapeResponse } from "../../server/observability/scrape-response.ts";
+import { scrapeResponse } from "../../server/observability/metrics/scrape-response.ts";
 import type { Registry } from "./registry.ts";
 
 /** A named health check. `check` returns the reason for a failure, or undefined if it passes. */

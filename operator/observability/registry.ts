@@ -1,7 +1,7 @@
 import { Counter, Gauge, Histogram, Registry as PrometheusRegistry } from "@prometheus-io/client";
-import { observeEventLoopDelay } from "../../server/observability/event-loop-delay.ts";
-import { collectProcessMetrics } from "../../server/observability/process-metrics.ts";
-import { registerCallbackMetric, toSamples } from "../../server/observability/callback-metric.ts";
+import { observeEventLoopDelay } from "../../server/observability/metrics/event-loop-delay.ts";
+import { collectProcessMetrics } from "../../server/observability/metrics/process-metrics.ts";
+import { registerCallbackMetric, toSamples } from "../../server/observability/metrics/callback-metric.ts";
 
 type Labels = Readonly<Record<string, string>>;
 

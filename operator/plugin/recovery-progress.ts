@@ -4,7 +4,7 @@ import { followsPartner } from "../types/cluster/partner-state.ts";
 import { runbookSuffix } from "../types/cluster/runbook.ts";
 import { lastClusterId } from "../types/cluster/seeding-schema.ts";
 import { findCondition } from "../types/condition.ts";
-import { formatBytes } from "../../server/base/format-bytes.ts";
+import { formatBytes } from "../../server/lib/base/format-bytes.ts";
 import { collectStatusInputs } from "./commands/status.ts";
 import { canceledProgress, clusterProgress, rereadCluster, type Progress } from "./follow.ts";
 import { wayBack } from "./replaced-data.ts";

@@ -1,4 +1,4 @@
-import { AUDIT_LINE_START } from "../../server/policy/audit-line.ts";
+import { AUDIT_LINE_START } from "../../server/state/policy/audit-line.ts";
 
 /** The two ways in which an audit line with keys can end. */
 const ENDS_WITH_KEYS = /(?:\}\]|"\})\}$/;

@@ -1,6 +1,6 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import { checkDataDir } from "../main/conversion/check-data-dir.ts";
-import type { Logger } from "../ports/logger.ts";
+import { ExplainedError } from "../lib/base/explained-error.ts";
+import { checkDataDir } from "../process/lifecycle/conversion/check-data-dir.ts";
+import type { Logger } from "../lib/ports/logger.ts";
 import type { MemberConfig } from "./load-member-config.ts";
 
 /** The check has no log, because the configured one may be a file of the running member. */

@@ -1,8 +1,8 @@
-import { DataFolderError } from "../data-dir/data-folder-error.ts";
-import { RestoreError } from "../data-dir/restore/restore-snapshot.ts";
-import { DiskError } from "../ports/disk-error.ts";
-import { SnapshotError } from "../snapshot/snapshot-error.ts";
-import { WalError } from "../wal/wal-error.ts";
+import { DataFolderError } from "../member/data-dir/data-folder-error.ts";
+import { RestoreError } from "../member/data-dir/restore/restore-snapshot.ts";
+import { DiskError } from "../lib/ports/disk-error.ts";
+import { SnapshotError } from "../storage/snapshot/snapshot-error.ts";
+import { WalError } from "../storage/wal/wal-error.ts";
 
 /** An expected failure of a command, with a one-line message for the user and etcd's exit code. */
 export class CommandError extends Error {

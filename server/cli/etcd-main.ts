@@ -1,7 +1,7 @@
-import { nameProcess } from "../host/name-process.ts";
-import { useNativeCrc32c } from "../host/native-crc32c.ts";
-import { fitThreadPool } from "../host/thread-limit.ts";
-import { tuneCollector } from "../host/v8/tune-collector.ts";
+import { nameProcess } from "./name-process.ts";
+import { useNativeCrc32c } from "../storage/checksums/native-crc32c.ts";
+import { fitThreadPool } from "../lib/system/thread-limit.ts";
+import { tuneCollector } from "../lib/v8/tune-collector.ts";
 import { rawArguments, validateUtf8Arguments } from "./io/raw-arguments.ts";
 
 void main(process.argv.slice(2));

@@ -1,17 +1,17 @@
 import { readFileSync } from "node:fs";
-import { KVORUM_VERSION } from "../base/versions.ts";
-import type { Config } from "../config/config.ts";
-import { fileText } from "../config/sources/file-text.ts";
-import { helpText, USAGE } from "../config/flags/help.ts";
-import { jsonLogger } from "../observability/json-logger.ts";
-import type { Logger } from "../ports/logger.ts";
+import { KVORUM_VERSION } from "../lib/base/versions.ts";
+import type { Config } from "../process/config/config.ts";
+import { fileText } from "../process/config/sources/file-text.ts";
+import { helpText, USAGE } from "../process/config/flags/help.ts";
+import { jsonLogger } from "../observability/logs/json-logger.ts";
+import type { Logger } from "../lib/ports/logger.ts";
 import { runDataDirCheck } from "./check-data-dir.ts";
 import { CommandError } from "./command-error.ts";
 import { createMemberLogger } from "./io/member-logger.ts";
 import { standardErrorLogger } from "./io/standard-log.ts";
 import { loadMemberConfig } from "./load-member-config.ts";
-import { handleFailures } from "../main/fatal.ts";
-import { serve } from "../main/serve.ts";
+import { handleFailures } from "../process/lifecycle/fatal.ts";
+import { serve } from "../process/lifecycle/serve.ts";
 
 /** Runs the `etcd` command, with etcd's flags and exit codes. */
 export async function etcdMain(args: readonly string[]): Promise<void> {

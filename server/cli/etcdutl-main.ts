@@ -1,6 +1,6 @@
-import { useNativeCrc32c } from "../host/native-crc32c.ts";
-import { fitThreadPool } from "../host/thread-limit.ts";
-import { tuneCollector } from "../host/v8/tune-collector.ts";
+import { useNativeCrc32c } from "../storage/checksums/native-crc32c.ts";
+import { fitThreadPool } from "../lib/system/thread-limit.ts";
+import { tuneCollector } from "../lib/v8/tune-collector.ts";
 import { etcdutlMain } from "./etcdutl/etcdutl.ts";
 
 useNativeCrc32c();

@@ -1,8 +1,8 @@
 import type { Command } from "commander";
-import { KVORUM_VERSION } from "../base/versions.ts";
-import { nodeDisk } from "../host/disk/node-disk.ts";
-import { dataFolder } from "../data-dir/data-folder.ts";
-import { walExists } from "../wal/wal.ts";
+import { KVORUM_VERSION } from "../lib/base/versions.ts";
+import { nodeDisk } from "../storage/disk/node-disk.ts";
+import { dataFolder } from "../member/data-dir/data-folder.ts";
+import { walExists } from "../storage/wal/wal.ts";
 import { addClientCommands, CLIENT_COMMANDS } from "./client/client-commands.ts";
 import { addBooleanFlagValues } from "./client/connection-flags.ts";
 import { CommandError, ExitCode } from "./command-error.ts";

@@ -1,7 +1,7 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import { loadConfig, type ConfigSources, type LoadedConfig } from "../config/load-config.ts";
-import { dataDirCompatibility } from "../main/conversion/data-dir-compatibility.ts";
-import { DiskError } from "../ports/disk-error.ts";
+import { ExplainedError } from "../lib/base/explained-error.ts";
+import { loadConfig, type ConfigSources, type LoadedConfig } from "../process/config/load-config.ts";
+import { dataDirCompatibility } from "../process/lifecycle/conversion/data-dir-compatibility.ts";
+import { DiskError } from "../lib/ports/disk-error.ts";
 
 /** A configuration to run with. `dataDirError` is why its data directory cannot be used, if that is known already. */
 export type MemberConfig = Extract<LoadedConfig, { kind: "run" }> & { readonly dataDirError?: Error };

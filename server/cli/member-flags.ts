@@ -1,11 +1,11 @@
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
-import type { Config } from "../config/config.ts";
-import { loadConfig } from "../config/load-config.ts";
-import { parseArguments } from "../config/sources/parse-arguments.ts";
-import type { ConfigWarning } from "../config/refusal.ts";
-import type { NetworkUrl } from "../config/values/server-url.ts";
-import type { PeerSecurity } from "../transport/dial-schemes.ts";
+import type { Config } from "../process/config/config.ts";
+import { loadConfig } from "../process/config/load-config.ts";
+import { parseArguments } from "../process/config/sources/parse-arguments.ts";
+import type { ConfigWarning } from "../process/config/refusal.ts";
+import type { NetworkUrl } from "../process/config/values/server-url.ts";
+import type { PeerSecurity } from "../consensus/transport/dial-schemes.ts";
 import { CommandError } from "./command-error.ts";
 
 /** The settings that the operator passes to a member's pod: its identity, data directory, ports and TLS mode. */

@@ -1,18 +1,18 @@
 import type { Command } from "commander";
-import type { Config } from "../config/config.ts";
-import type { ServerUrl } from "../config/values/server-url.ts";
-import { PermitKey } from "../host/credentials/permit-key.ts";
-import { nameProcess } from "../host/name-process.ts";
-import { nodeClock } from "../host/node-clock.ts";
-import { observeEventLoopDelay } from "../observability/event-loop-delay.ts";
-import type { PermitRecipient } from "../data-dir/permits/validate-permit.ts";
-import type { Logger } from "../ports/logger.ts";
-import { ClientHttp } from "../main/listeners/client-http.ts";
+import type { Config } from "../process/config/config.ts";
+import type { ServerUrl } from "../process/config/values/server-url.ts";
+import { PermitKey } from "../security/credentials/permit-key.ts";
+import { nameProcess } from "./name-process.ts";
+import { nodeClock } from "../lib/system/node-clock.ts";
+import { observeEventLoopDelay } from "../observability/metrics/event-loop-delay.ts";
+import type { PermitRecipient } from "../member/data-dir/permits/validate-permit.ts";
+import type { Logger } from "../lib/ports/logger.ts";
+import { ClientHttp } from "../process/listeners/client-http.ts";
 import { CommandError } from "./command-error.ts";
 import { parseCount, subcommand } from "./command-line.ts";
-import { handleFailures } from "../main/fatal.ts";
-import { openMemberProcess } from "../main/member-process.ts";
-import { memberEndpointHandler } from "../main/pod/member-endpoints.ts";
+import { handleFailures } from "../process/lifecycle/fatal.ts";
+import { openMemberProcess } from "../process/lifecycle/member-process.ts";
+import { memberEndpointHandler } from "../process/operator-endpoints/member-endpoints.ts";
 import {
   podHealthUrl,
   memberConfig,
@@ -23,19 +23,19 @@ import {
   type TlsMode,
 } from "./member-flags.ts";
 import { createMemberLogger } from "./io/member-logger.ts";
-import { memberHttpSources } from "../main/pod/member-probes.ts";
-import { MemberRun, type MemberStep } from "../main/pod/member-run.ts";
-import { peerChecker } from "../main/pod/peer-checks.ts";
-import { identityResponse, type IdentityResponse } from "../main/pod/phase.ts";
-import { ServicePresence } from "../main/pod/service-presence.ts";
-import { freeSpaceGauge, spaceReport } from "../main/pod/space-report.ts";
-import { onShutdownSignal } from "../main/signals.ts";
-import type { PeerSecurity } from "../transport/dial-schemes.ts";
-import { PodAddresses } from "../transport/pod-addresses.ts";
-import { LastOperatorReport } from "../main/pod/operator-report.ts";
-import { siteReport } from "../main/pod/site-report.ts";
-import { startFields } from "../main/start-fields.ts";
-import type { Node } from "../node/node.ts";
+import { memberHttpSources } from "../process/pod/member-probes.ts";
+import { MemberRun, type MemberStep } from "../process/pod/member-run.ts";
+import { peerChecker } from "../process/pod/peer-checks.ts";
+import { identityResponse, type IdentityResponse } from "../process/operator-endpoints/phase.ts";
+import { ServicePresence } from "../process/pod/service-presence.ts";
+import { freeSpaceGauge, spaceReport } from "../process/operator-endpoints/space-report.ts";
+import { onShutdownSignal } from "../process/lifecycle/signals.ts";
+import type { PeerSecurity } from "../consensus/transport/dial-schemes.ts";
+import { PodAddresses } from "../consensus/transport/pod-addresses.ts";
+import { LastOperatorReport } from "../process/operator-endpoints/operator-report.ts";
+import { siteReport } from "../process/operator-endpoints/site-report.ts";
+import { startFields } from "../process/lifecycle/start-fields.ts";
+import type { Node } from "../member/assembly/node.ts";
 
 interface MemberFlags {
   readonly clusterUid: string;

@@ -1,4 +1,4 @@
-import { Code, RpcError } from "../rpc/status.ts";
+import { Code, RpcError } from "../lib/rpc/status.ts";
 import { Backoff } from "./backoff.ts";
 import type { CallOptions } from "./calls.ts";
 import { KeptLease, type LeaseClient } from "./kept-lease.ts";

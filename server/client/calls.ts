@@ -1,10 +1,10 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { Metadata, type Client as Channel, type ClientDuplexStream } from "@grpc/grpc-js";
-import { asBuffer } from "../base/bytes.ts";
-import { LINGER_MARK, REDIRECT_MARK } from "../rpc/redirect-mark.ts";
-import { Code, RpcError } from "../rpc/status.ts";
-import { pause } from "../timers/pause.ts";
+import { asBuffer } from "../lib/base/bytes.ts";
+import { LINGER_MARK, REDIRECT_MARK } from "../lib/rpc/redirect-mark.ts";
+import { Code, RpcError } from "../lib/rpc/status.ts";
+import { pause } from "../lib/timers/pause.ts";
 import { iterateResponses, toRpcError } from "./iterate-responses.ts";
 import { Endpoints } from "./endpoints.ts";
 import { isImpairedRefusal, isReadMethod, mayRetry } from "./retry.ts";

@@ -1,11 +1,11 @@
 import type { DescMessage, DescMethod, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { GenService, GenServiceMethods } from "@bufbuild/protobuf/codegenv2";
-import { unreachable } from "../base/assert.ts";
-import { Activity } from "../proto/gen/kvorum_activity_pb.js";
-import { Membership } from "../proto/gen/kvorum_membership_pb.js";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../proto/gen/rpc_pb.js";
-import { Election } from "../proto/gen/v3election_pb.js";
-import { Lock } from "../proto/gen/v3lock_pb.js";
+import { unreachable } from "../lib/base/assert.ts";
+import { Activity } from "../lib/proto/gen/kvorum_activity_pb.js";
+import { Membership } from "../lib/proto/gen/kvorum_membership_pb.js";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../lib/proto/gen/rpc_pb.js";
+import { Election } from "../lib/proto/gen/v3election_pb.js";
+import { Lock } from "../lib/proto/gen/v3lock_pb.js";
 import {
   callDuplexStream,
   callServerStream,
@@ -15,16 +15,16 @@ import {
   type DuplexStream,
   type ResponseStream,
 } from "./calls.ts";
-import { faultStatus } from "../rpc/fault-status.ts";
-import { MAINTENANCE_MARK } from "../rpc/maintenance-mark.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import { faultStatus } from "../lib/rpc/fault-status.ts";
+import { MAINTENANCE_MARK } from "../lib/rpc/maintenance-mark.ts";
+import { Code, RpcError } from "../lib/rpc/status.ts";
 import type { ClientTls, ClientTlsFiles } from "./client-tls.ts";
 import { Endpoints, type Keepalive } from "./endpoints.ts";
 import { Login, type CallMetadata, type UserLogin } from "./login.ts";
 import { isTokenRejection } from "./transient-failure.ts";
 
 /** The error type and status codes of failed calls, re-exported so that callers need only one import. */
-export { Code, RpcError } from "../rpc/status.ts";
+export { Code, RpcError } from "../lib/rpc/status.ts";
 
 /** The function type of one gRPC method: unary, server-streaming or bidirectional. */
 type Call<M> = M extends {

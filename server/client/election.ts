@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { KeyValue } from "../proto/gen/kv_pb.js";
+import type { KeyValue } from "../lib/proto/gen/kv_pb.js";
 import type {
   CampaignRequestSchema,
   CampaignResponse,
@@ -7,8 +7,8 @@ import type {
   LeaderRequestSchema,
   LeaderResponse,
   ProclaimRequestSchema,
-} from "../proto/gen/v3election_pb.js";
-import { RpcError } from "../rpc/status.ts";
+} from "../lib/proto/gen/v3election_pb.js";
+import { RpcError } from "../lib/rpc/status.ts";
 import type { CallOptions, ResponseStream } from "./calls.ts";
 import type { KeptLease, LeaseClient } from "./kept-lease.ts";
 import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";

@@ -1,4 +1,4 @@
-import type { KeyValue } from "../proto/gen/kv_pb.js";
+import type { KeyValue } from "../lib/proto/gen/kv_pb.js";
 import { decodeText } from "./text-bytes.ts";
 
 /** A key with its value and metadata, as a `KeySpace` returns it. */

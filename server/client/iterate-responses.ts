@@ -1,5 +1,5 @@
 import type { ClientDuplexStream, ClientReadableStream, ServiceError } from "@grpc/grpc-js";
-import { Code, RpcError } from "../rpc/status.ts";
+import { Code, RpcError } from "../lib/rpc/status.ts";
 
 type StreamingCall<Response> = ClientReadableStream<Response> | ClientDuplexStream<unknown, Response>;
 

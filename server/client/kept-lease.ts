@@ -5,8 +5,8 @@ import type {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponse,
   LeaseRevokeRequestSchema,
-} from "../proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../rpc/status.ts";
+} from "../lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../lib/rpc/status.ts";
 import { Backoff } from "./backoff.ts";
 import { FOLLOWS_REDIRECTS, type CallOptions, type DuplexStream } from "./calls.ts";
 import { isTransientFailure } from "./transient-failure.ts";

@@ -1,6 +1,6 @@
-import { Event_EventType, type Event } from "../proto/gen/kv_pb.js";
-import type { ResponseOp } from "../proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../rpc/status.ts";
+import { Event_EventType, type Event } from "../lib/proto/gen/kv_pb.js";
+import type { ResponseOp } from "../lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../lib/rpc/status.ts";
 import type { Client } from "./client.ts";
 import { CompactedError } from "./compacted-error.ts";
 import { Entry } from "./entry.ts";

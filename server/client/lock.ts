@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { LockRequestSchema, LockResponse } from "../proto/gen/v3lock_pb.js";
+import type { LockRequestSchema, LockResponse } from "../lib/proto/gen/v3lock_pb.js";
 import type { CallOptions } from "./calls.ts";
 import type { LeaseClient } from "./kept-lease.ts";
 import { acquireWithLease, type TurnOptions } from "./acquire-with-lease.ts";

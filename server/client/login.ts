@@ -1,4 +1,4 @@
-import { RpcError } from "../rpc/status.ts";
+import { RpcError } from "../lib/rpc/status.ts";
 import { isTokenRejection } from "./transient-failure.ts";
 
 /** The credentials of a user, as in `etcdctl --user name:password`. */

@@ -6,7 +6,7 @@ import {
   type ChannelInterface,
   type ChannelOptions,
 } from "@grpc/grpc-js";
-import { after } from "../timers/after.ts";
+import { after } from "../lib/timers/after.ts";
 import { patchSessions } from "./patch-sessions.ts";
 
 /** How long a channel may try to connect before it starts again on a new connection. */

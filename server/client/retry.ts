@@ -1,5 +1,5 @@
-import { faultStatus } from "../rpc/fault-status.ts";
-import { Code, type RpcError } from "../rpc/status.ts";
+import { faultStatus } from "../lib/rpc/fault-status.ts";
+import { Code, type RpcError } from "../lib/rpc/status.ts";
 
 /** Read-only methods, which are always safe to retry. Txn counts as a write, whatever it contains. */
 const READ_METHODS = new Set([

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { asBuffer } from "../base/bytes.ts";
+import { asBuffer } from "../lib/base/bytes.ts";
 
 /** A byte that is not UTF-8 is represented by the lone surrogate at this offset, as in Python's PEP 383. */
 const ESCAPE_OFFSET = 0xdc00;

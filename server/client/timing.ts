@@ -1,4 +1,4 @@
-import { after } from "../timers/after.ts";
+import { after } from "../lib/timers/after.ts";
 
 /** The clock and timer that the client uses. Tests can supply their own. */
 export interface Timing {

@@ -4,7 +4,7 @@ import {
   Compare_CompareTarget as Target,
   type CompareSchema,
   type RequestOpSchema,
-} from "../proto/gen/rpc_pb.js";
+} from "../lib/proto/gen/rpc_pb.js";
 import { encodeText } from "./text-bytes.ts";
 
 /**

@@ -1,5 +1,5 @@
-import { faultStatus } from "../rpc/fault-status.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import { faultStatus } from "../lib/rpc/fault-status.ts";
+import { Code, RpcError } from "../lib/rpc/status.ts";
 
 /**
  * The codes with which calls fail when a member stops, is partitioned, or has no leader. A retry may succeed later or

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { Event } from "../proto/gen/kv_pb.js";
-import type { WatchCreateRequest_FilterType, WatchRequestSchema, WatchResponse } from "../proto/gen/rpc_pb.js";
+import type { Event } from "../lib/proto/gen/kv_pb.js";
+import type { WatchCreateRequest_FilterType, WatchRequestSchema, WatchResponse } from "../lib/proto/gen/rpc_pb.js";
 import { FOLLOWS_REDIRECTS, type CallOptions, type DuplexStream } from "./calls.ts";
 import { CompactedError } from "./compacted-error.ts";
 import { isRateRefusal, isTokenRejection, isWatchLimitRefusal } from "./transient-failure.ts";

@@ -1,4 +1,4 @@
-import type { WatchResponse } from "../proto/gen/rpc_pb.js";
+import type { WatchResponse } from "../lib/proto/gen/rpc_pb.js";
 
 /** The fields of a watch response that show how far the watch has progressed. */
 type WatchProgress = Pick<WatchResponse, "header" | "events" | "created" | "canceled" | "compactRevision" | "fragment">;

@@ -11,7 +11,7 @@ import { readCatalogs } from "../../operator/backup/archive/catalog.ts";
 import { VolumeStore } from "../../operator/backup/store/volume-store.ts";
 import { hexId } from "../../operator/types/hex-id.ts";
 import { Client } from "../../server/client/client.ts";
-import { nodeDisk } from "../../server/host/disk/node-disk.ts";
+import { nodeDisk } from "../../server/storage/disk/node-disk.ts";
 import { OPERATOR_NODE_FLAGS } from "../../tools/build/launcher.ts";
 import { etcdBinaries } from "../../tools/programs/etcd-binaries.ts";
 import { suiteCommand } from "../support/harness/suite-command.ts";

@@ -1,5 +1,5 @@
 /*
- * Early commit and linearizable reads in a cluster of three voters. The names are those of server/raft.
+ * Early commit and linearizable reads in a cluster of three voters. The names are those of server/consensus/raft.
  *
  * Rules
  * - An entry is committed only while the disks of a quorum hold it and its term.

@@ -1,6 +1,6 @@
 /*
  * The handover of one lease from leader to leader, in discrete time. The names are those of Lessor, LeaseExpiry,
- * LeaseRequests, RenewalQueue, Leadership and LeaderConfirmation. server/lease/handover.ts has the two periods.
+ * LeaseRequests, RenewalQueue, Leadership and LeaderConfirmation. server/state/lease/handover.ts has the two periods.
  *
  * Rule
  * - Unless a client revokes it, a lease lasts for its TTL from the moment when an acknowledged renewal was sent.

@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test, vi } from "vitest";
-import { KV, Maintenance } from "../../server/proto/gen/rpc_pb.js";
+import { KV, Maintenance } from "../../server/lib/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { layoutOf, CURRENT_LAYOUT } from "../integration/promises/data-layout.ts";
 import { readContents, writeSample } from "../integration/promises/sample-data.ts";

@@ -6,7 +6,7 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { pemCertificates } from "../../server/host/x509/pem-certificates.ts";
+import { pemCertificates } from "../../server/security/x509/pem-certificates.ts";
 import { writeImageContext } from "../../tools/demo/image-context.ts";
 import { baseImage } from "../../tools/kubernetes/base-image.ts";
 import { buildah } from "../../tools/kubernetes/buildah.ts";

@@ -3,7 +3,7 @@ import { appendFileSync, cpSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { KVORUM_VERSION } from "../../server/base/versions.ts";
+import { KVORUM_VERSION } from "../../server/lib/base/versions.ts";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { down, kubeconfigPath, kubectlPath, up } from "../../tools/kubernetes/cluster.ts";
 import { machinePid } from "../../tools/kubernetes/machine.ts";

@@ -1,5 +1,5 @@
 import { beforeAll, test } from "vitest";
-import { must } from "../../server/base/assert.ts";
+import { must } from "../../server/lib/base/assert.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { earlierCommit } from "../bench/shared/earlier-commit.ts";
 import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "../../server/lib/proto/gen/rpc_pb.js";
 import { kubernetesBinary } from "../../tools/kubernetes/binaries.ts";
 import { repositoryRoot } from "../../tools/repository-root.ts";
 import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "../integration/promises/built-release.ts";

@@ -71,7 +71,7 @@ test("every test file that SECURITY.md cites exists", () => {
 
 test("a member stores no client-chosen keys or IDs in a plain Map or Set, where clients could force hash collisions", () => {
   // A single request holds too few long keys to matter, a proxy is not a member, and tenants' prefixes are short.
-  const exempt = /^server\/(?:proxy\/|client\/|api\/kv\/txn-overlaps|policy\/tenant-group)/;
+  const exempt = /^server\/(?:api\/proxy\/|client\/|api\/services\/kv\/txn-overlaps|state\/policy\/tenant-group)/;
   const found = sourceFiles.filter(
     (path) => !exempt.test(path) && /new (?:Map|Set)<(?:ByteString|LeaseId)\b/.test(readFileSync(path, "utf8")),
   );
@@ -80,7 +80,7 @@ test("a member stores no client-chosen keys or IDs in a plain Map or Set, where 
 
 test("only the code that knows a client's chain to be a lone leaf calls getPeerX509Certificate, which leaks the issuers", () => {
   const callers = sourceFiles.filter((path) => /\.getPeerX509Certificate\b/.test(readFileSync(path, "utf8")));
-  expect(callers).toEqual(["server/host/tls/screen-certificates.ts"]);
+  expect(callers).toEqual(["server/security/tls/screen-certificates.ts"]);
 });
 
 test("unit and simulation tests need only Node: no /proc, no /dev/full and no other program", () => {
@@ -96,6 +96,7 @@ test("unit and simulation tests need only Node: no /proc, no /dev/full and no ot
 
 test("the state machine creates no generator as a closure, because V8 builds a new prototype for each", () => {
   const closure = /^ {4,}\*\w+\(|^ +\S.*\bfunction\*|^ +function\*/m;
-  const hotFiles = sourceFiles.filter((path) => /^server\/(apply|mvcc|api|lease|auth|replica)\//.test(path));
+  const hot = /^server\/(state\/(apply|mvcc|lease|auth)|api\/services|member\/tasks)\//;
+  const hotFiles = sourceFiles.filter((path) => hot.test(path));
   expect(hotFiles.filter((path) => closure.test(readFileSync(path, "utf8")))).toEqual([]);
 });

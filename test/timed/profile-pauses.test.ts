@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { seriesValue } from "../../operator/types/metrics-text.ts";
-import { Lease } from "../../server/proto/gen/rpc_pb.js";
+import { Lease } from "../../server/lib/proto/gen/rpc_pb.js";
 import { fillKeys } from "../support/clients/fill-keys.ts";
 import { WriteLoad } from "../support/clients/write-load.ts";
 import { checkFigure } from "../support/harness/check-figure.ts";

@@ -12,7 +12,7 @@ test("the committed files match the output of `npm run generate`", () => {
     .filter((entry) => entry.isFile())
     .map((entry) => join(entry.parentPath, entry.name).slice(folder.length + 1));
   const drifted = generated.filter((path) => readFileSync(join(folder, path), "utf8") !== readFileSync(path, "utf8"));
-  const committed = readdirSync("server/proto/gen").map((name) => join("server/proto/gen", name));
+  const committed = readdirSync("server/lib/proto/gen").map((name) => join("server/lib/proto/gen", name));
   rmSync(folder, { recursive: true });
   expect(drifted).toEqual([]);
   expect(committed.filter((path) => !generated.includes(path))).toEqual([]);

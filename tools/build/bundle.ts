@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown, type InputOptions, type OutputOptions, type Plugin } from "rolldown";
-import { WORKERS } from "../../server/threads/start-worker.ts";
+import { WORKERS } from "../../server/lib/threads/start-worker.ts";
 import { BUNDLED_PACKAGES_FILE, bundledPackages } from "./bundled-packages.ts";
 import { LICENSES_FILE, thirdPartyLicenses } from "./third-party-licenses.ts";
 import { unbundledImports } from "./unbundled-imports.ts";
@@ -99,7 +99,7 @@ const SERVER: Program = {
     etcd: "server/cli/etcd-main",
     etcdutl: "server/cli/etcdutl-main",
     kvorum: "server/cli/kvorum-main",
-    "compiled-program": "server/host/v8/compiled-program",
+    "compiled-program": "server/lib/v8/compiled-program",
   },
   libraries: ["yaml"],
   // CommonJS, because V8 can export the bytecode that it has compiled at run time only for scripts, not for ES modules.

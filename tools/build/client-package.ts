@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { KVORUM_VERSION } from "../../server/base/versions.ts";
+import { KVORUM_VERSION } from "../../server/lib/base/versions.ts";
 import { repositoryRoot } from "../repository-root.ts";
 
 /**

@@ -13,7 +13,7 @@ const CLIENT_URLS = { a: "unix://localhost:3", b: "unix://localhost:4" } as cons
 
 /**
  * Runs `etcd`, and saves its bytecode when the parent process sends a message. The bytecode is valid only under the V8
- * flags in effect at startup, so the script prevents `host/v8/tune-collector` from setting any. The process exits if
+ * flags in effect at startup, so the script prevents `lib/v8/tune-collector` from setting any. The process exits if
  * the build is interrupted.
  */
 const WARM_UP_SCRIPT = `
@@ -31,7 +31,7 @@ const WARM_UP_SCRIPT = `
   program.require("./etcd.js");`;
 
 /**
- * Saves V8 bytecode for a member's startup code, next to the bundled server (see `host/v8/compiled-program`). To
+ * Saves V8 bytecode for a member's startup code, next to the bundled server (see `lib/v8/compiled-program`). To
  * exercise that code, two members bootstrap a cluster, and one of them is killed and restarted.
  */
 export async function compileAhead(programFolder: string): Promise<void> {

@@ -47,7 +47,7 @@ const OPERATOR_SEMI_SPACE_MIB = 2;
 const OPERATOR_HEAP_GROWING_PERCENT = 15;
 
 /**
- * The flags with which the pinned Node runs the server. `server/host/v8/tune-collector.ts` sets more. SIGUSR1
+ * The flags with which the pinned Node runs the server. `server/lib/v8/tune-collector.ts` sets more. SIGUSR1
  * must not open the debugger.
  */
 export const NODE_FLAGS = [

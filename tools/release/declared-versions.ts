@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { OPERATOR_VERSION } from "../../operator/config/version.ts";
-import { KVORUM_VERSION } from "../../server/base/versions.ts";
+import { KVORUM_VERSION } from "../../server/lib/base/versions.ts";
 import { repositoryRoot } from "../repository-root.ts";
 
 /** Returns the Kvorum version that each location in the checkout declares, keyed by location. */
@@ -14,7 +14,7 @@ export function declaredVersions(): Readonly<Record<string, string>> {
     "package-lock.json": versionIn("package-lock.json"),
     "Chart.yaml's version": chart.version,
     "Chart.yaml's appVersion": chart.appVersion,
-    "server/base/versions.ts": KVORUM_VERSION,
+    "server/lib/base/versions.ts": KVORUM_VERSION,
     "operator/config/version.ts": OPERATOR_VERSION,
   };
 }

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { COMPATIBILITIES } from "../../server/base/compatibility.ts";
+import { COMPATIBILITIES } from "../../server/lib/base/compatibility.ts";
 import { buildah } from "../kubernetes/buildah.ts";
 import { repositoryRoot } from "../repository-root.ts";
 

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { must } from "../../server/base/assert.ts";
+import { must } from "../../server/lib/base/assert.ts";
 
 /** The lines that name the default base image. The stage of each is called `…-node`. */
 const BASE_LINE = /^FROM (?:--platform=\S+ )?(\S+) AS [a-z]+-node$/m;

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { must } from "../../server/base/assert.ts";
+import { must } from "../../server/lib/base/assert.ts";
 import { NODE_ARCH, hostArchitecture, type Architecture } from "./architecture.ts";
 import { BUNDLED_PACKAGES_FILE } from "../build/bundled-packages.ts";
 import { baseImage, crossBaseImage } from "../kubernetes/base-image.ts";

@@ -1,14 +1,14 @@
-import { META } from "../../../server/backend/buckets.ts";
-import { decodeRevision, encodeRevision, type RevisionKey } from "../../../server/backend/revision.ts";
-import { must } from "../../../server/base/assert.ts";
-import { equalBytes } from "../../../server/base/bytes.ts";
-import { decodeLease, encodeLease, leaseKey } from "../../../server/lease/lease-record.ts";
-import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
-import type { BboltReader, BboltRow } from "../../../server/snapshot/bbolt-reader.ts";
-import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
-import { databaseChunks, layOutDatabase } from "../../../server/snapshot/database-stream.ts";
-import { MIN_LEAF_BYTES } from "../../../server/snapshot/reserved-layout.ts";
-import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
+import { META } from "../../../server/storage/backend/buckets.ts";
+import { decodeRevision, encodeRevision, type RevisionKey } from "../../../server/storage/backend/revision.ts";
+import { must } from "../../../server/lib/base/assert.ts";
+import { equalBytes } from "../../../server/lib/base/bytes.ts";
+import { decodeLease, encodeLease, leaseKey } from "../../../server/state/lease/lease-record.ts";
+import { decodeRecord } from "../../../server/state/mvcc/record-codec.ts";
+import type { BboltReader, BboltRow } from "../../../server/storage/snapshot/bbolt-reader.ts";
+import type { ChangedKeys } from "../../../server/storage/snapshot/changed-keys.ts";
+import { databaseChunks, layOutDatabase } from "../../../server/storage/snapshot/database-stream.ts";
+import { MIN_LEAF_BYTES } from "../../../server/storage/snapshot/reserved-layout.ts";
+import type { SnapshotRow } from "../../../server/storage/snapshot/snapshot-file.ts";
 import { JobError } from "../job/job-error.ts";
 import type { NewerRows } from "./newer-rows.ts";
 

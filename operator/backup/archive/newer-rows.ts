@@ -1,9 +1,9 @@
-import { encodeRevision } from "../../../server/backend/revision.ts";
-import { asBuffer } from "../../../server/base/bytes.ts";
-import { decodeRecord } from "../../../server/mvcc/record-codec.ts";
-import type { DiskFile } from "../../../server/ports/disk.ts";
-import type { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
-import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
+import { encodeRevision } from "../../../server/storage/backend/revision.ts";
+import { asBuffer } from "../../../server/lib/base/bytes.ts";
+import { decodeRecord } from "../../../server/state/mvcc/record-codec.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
+import type { ChangedKeys } from "../../../server/storage/snapshot/changed-keys.ts";
+import type { SnapshotRow } from "../../../server/storage/snapshot/snapshot-file.ts";
 import { withoutUnreadableFiles } from "./catalog.ts";
 import { segmentChain } from "./coverage.ts";
 import type { RestorePoint } from "./resolve-target.ts";

@@ -1,4 +1,4 @@
-import { encodeRecord, encodeTombstone } from "../../../server/mvcc/record-codec.ts";
+import { encodeRecord, encodeTombstone } from "../../../server/state/mvcc/record-codec.ts";
 import type { KeyChange } from "../../etcd/change-feed.ts";
 import { encodeRows, isUntimed, type Mark, type SegmentRow } from "./segment-format.ts";
 import type { TimeSpan } from "./segment-name.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
-import { ChangedKeys } from "../../../server/snapshot/changed-keys.ts";
+import { BboltReader } from "../../../server/storage/snapshot/bbolt-reader.ts";
+import { ChangedKeys } from "../../../server/storage/snapshot/changed-keys.ts";
 import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
 import { ARCHIVE_ENDPOINT, type Manifest } from "../../types/backup/manifest.ts";
 import { fetchDecoded } from "../snapshot/fetch-stored-snapshot.ts";

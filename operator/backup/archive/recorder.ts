@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf } from "../../../server/base/message-of.ts";
+import { messageOf } from "../../../server/lib/base/message-of.ts";
 import type { ChangeFeed } from "../../etcd/change-feed.ts";
 import { LeaseTtls } from "./lease-ttls.ts";
 import { OpenSegment } from "./open-segment.ts";

@@ -1,4 +1,4 @@
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import type { ArchiveTarget } from "../../types/backup/archive-schema.ts";
 import type { Manifest } from "../../types/backup/manifest.ts";
 import { JobError } from "../job/job-error.ts";

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
 import { promisify } from "node:util";
 import { zstdCompress, zstdDecompress } from "node:zlib";
-import type { RevisionKey } from "../../../server/backend/revision.ts";
-import { asBuffer } from "../../../server/base/bytes.ts";
+import type { RevisionKey } from "../../../server/storage/backend/revision.ts";
+import { asBuffer } from "../../../server/lib/base/bytes.ts";
 import { JobError } from "../job/job-error.ts";
 
 /**

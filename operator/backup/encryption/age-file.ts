@@ -1,5 +1,5 @@
-import { replaceFile } from "../../../server/files/durable-file.ts";
-import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
+import { replaceFile } from "../../../server/storage/disk/durable-file.ts";
+import type { Disk, DiskFile } from "../../../server/lib/ports/disk.ts";
 import { decrypterFor, encrypterFor, isWrongKey } from "./age-cipher.ts";
 import type { EncryptionKeys } from "./encryption-keys.ts";
 import { spool, writeChunks, type SpooledFile } from "../snapshot/spool.ts";

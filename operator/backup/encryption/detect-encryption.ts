@@ -1,4 +1,4 @@
-import type { DiskFile } from "../../../server/ports/disk.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
 
 const AGE_MAGIC = "age-encryption.org/";
 /** The first line of an age file. */

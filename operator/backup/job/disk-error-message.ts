@@ -1,4 +1,4 @@
-import type { DiskError } from "../../../server/ports/disk-error.ts";
+import type { DiskError } from "../../../server/lib/ports/disk-error.ts";
 
 /**
  * Describes a disk failure with the operating system's message. A DiskError's own message has advice for running a

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Store } from "../../../server/backend/store.ts";
-import { freeBytes } from "../../../server/host/disk/free-space.ts";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import type { Disk } from "../../../server/ports/disk.ts";
+import type { Store } from "../../../server/storage/backend/store.ts";
+import { freeBytes } from "../../../server/storage/disk/free-space.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import type { Disk } from "../../../server/lib/ports/disk.ts";
 import type { JobProgress } from "../../types/jobs/job-progress.ts";
-import type { OpenStore } from "../../../server/data-dir/recovered.ts";
+import type { OpenStore } from "../../../server/member/data-dir/recovered.ts";
 
 /** The host services that a Job uses. Tests can replace them. */
 export interface JobDependencies {
@@ -35,6 +35,6 @@ export function createJobDependencies(log: (line: string) => void): JobDependenc
  * Opens a member's store. LevelDB is imported on demand, because only the Jobs that work on a member's volume need it.
  */
 async function openMemberStore(folder: string, options?: Parameters<OpenStore>[1]): Promise<Store> {
-  const { openDiskStore } = await import("../../../server/host/store/open-store.ts");
+  const { openDiskStore } = await import("../../../server/storage/store/open-store.ts");
   return openDiskStore(folder, options);
 }

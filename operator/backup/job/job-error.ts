@@ -1,5 +1,5 @@
-import { DiskError } from "../../../server/ports/disk-error.ts";
-import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
+import { DiskError } from "../../../server/lib/ports/disk-error.ts";
+import { SnapshotError } from "../../../server/storage/snapshot/snapshot-error.ts";
 import { SnapshotSourceError } from "../../etcd/snapshot-source.ts";
 import type { JobErrorCode } from "../../types/jobs/job-error-code.ts";
 import { diskErrorMessage } from "./disk-error-message.ts";

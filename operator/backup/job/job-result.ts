@@ -1,5 +1,5 @@
-import { DiskError } from "../../../server/ports/disk-error.ts";
-import type { Disk } from "../../../server/ports/disk.ts";
+import { DiskError } from "../../../server/lib/ports/disk-error.ts";
+import type { Disk } from "../../../server/lib/ports/disk.ts";
 import { isTransientJobError } from "../../types/jobs/job-error-code.ts";
 import type { FailedResult, JobResult } from "../../types/jobs/job-result.ts";
 import type { JobError } from "./job-error.ts";

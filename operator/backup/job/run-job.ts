@@ -1,5 +1,5 @@
-import { useNativeCrc32c } from "../../../server/host/native-crc32c.ts";
-import { nodeClock } from "../../../server/host/node-clock.ts";
+import { useNativeCrc32c } from "../../../server/storage/checksums/native-crc32c.ts";
+import { nodeClock } from "../../../server/lib/system/node-clock.ts";
 import type { JobResult } from "../../types/jobs/job-result.ts";
 import { toJobError } from "./job-error.ts";
 import { failedResult, finishJob, type JobEnvironment } from "./job-result.ts";

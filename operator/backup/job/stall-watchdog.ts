@@ -1,7 +1,7 @@
-import type { Clock, Timer } from "../../../server/ports/clock.ts";
-import type { DiskFile } from "../../../server/ports/disk.ts";
-import { fileMethods } from "../../../server/ports/file-methods.ts";
-import { meteredStore } from "../../../server/data-dir/store/metered-store.ts";
+import type { Clock, Timer } from "../../../server/lib/ports/clock.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
+import { fileMethods } from "../../../server/lib/ports/file-methods.ts";
+import { meteredStore } from "../../../server/storage/backend/metered-store.ts";
 import { JobError } from "./job-error.ts";
 import type { JobDependencies } from "./job-dependencies.ts";
 import type { JobProgress } from "../../types/jobs/job-progress.ts";

@@ -1,5 +1,5 @@
-import { DiskError } from "../../../server/ports/disk-error.ts";
-import type { Disk } from "../../../server/ports/disk.ts";
+import { DiskError } from "../../../server/lib/ports/disk-error.ts";
+import type { Disk } from "../../../server/lib/ports/disk.ts";
 
 /** The largest Secret or ConfigMap that Kubernetes accepts. */
 const MAX_BYTES = 1024 * 1024;

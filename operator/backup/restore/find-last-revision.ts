@@ -1,6 +1,6 @@
-import { bucketKey, bucketRange } from "../../../server/backend/buckets.ts";
-import type { Store } from "../../../server/backend/store.ts";
-import { encodeRevision } from "../../../server/backend/revision.ts";
+import { bucketKey, bucketRange } from "../../../server/storage/backend/buckets.ts";
+import type { Store } from "../../../server/storage/backend/store.ts";
+import { encodeRevision } from "../../../server/storage/backend/revision.ts";
 
 /**
  * Returns the newest revision in a member's store. It uses a binary search, because the rows are sorted by revision and

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { shareWithGroup } from "../../../server/host/disk/share-with-group.ts";
-import { writeDurableFile } from "../../../server/files/durable-file.ts";
+import { shareWithGroup } from "../../../server/storage/disk/share-with-group.ts";
+import { writeDurableFile } from "../../../server/storage/disk/durable-file.ts";
 import { fetchedSnapshotPath, highestRevisionPath } from "../../types/backup/backup-layout.ts";
 import { backupPrefix } from "../archive/catalog.ts";
 import { archivePrefix, parseSegmentKey } from "../archive/segment-name.ts";

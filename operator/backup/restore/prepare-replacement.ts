@@ -1,8 +1,8 @@
-import { newestStoreFolder } from "../../../server/data-dir/store/store-folders.ts";
-import { openDiskStore } from "../../../server/host/store/open-store.ts";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
-import { finishReplacement, newDataFolder } from "../../../server/data-dir/restore/replacement.ts";
-import { readVolume } from "../../../server/data-dir/permits/volume-files.ts";
+import { newestStoreFolder } from "../../../server/member/data-dir/store/store-folders.ts";
+import { openDiskStore } from "../../../server/storage/store/open-store.ts";
+import { dataFolder } from "../../../server/member/data-dir/data-folder.ts";
+import { finishReplacement, newDataFolder } from "../../../server/member/data-dir/restore/replacement.ts";
+import { readVolume } from "../../../server/member/data-dir/permits/volume-files.ts";
 import { findLastRevision } from "./find-last-revision.ts";
 import { restoreFetch, type RestoreFetchOptions, type RestoreOutcome } from "./restore-fetch.ts";
 import { RestoreVolume } from "./restore-volume.ts";

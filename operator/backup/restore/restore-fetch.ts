@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { cryptoRandom } from "../../../server/host/crypto-random.ts";
-import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
-import { restoreSnapshot } from "../../../server/data-dir/restore/restore-snapshot.ts";
+import { cryptoRandom } from "../../../server/lib/system/crypto-random.ts";
+import { SnapshotError } from "../../../server/storage/snapshot/snapshot-error.ts";
+import { dataFolder } from "../../../server/member/data-dir/data-folder.ts";
+import { restoreSnapshot } from "../../../server/member/data-dir/restore/restore-snapshot.ts";
 import { restoreSpaceBytes } from "../../types/restore/restore-space.ts";
 import { REVISION_BUMP, type RestoredMarker } from "../../types/restore/restored-marker.ts";
 import { corruptSnapshotError, type CheckedSnapshot, type ExpectedSnapshot } from "../snapshot/check-snapshot.ts";

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { writeDurableFile } from "../../../server/files/durable-file.ts";
-import type { Disk } from "../../../server/ports/disk.ts";
-import { makeDurableFolder } from "../../../server/files/durable-folder.ts";
+import { writeDurableFile } from "../../../server/storage/disk/durable-file.ts";
+import type { Disk } from "../../../server/lib/ports/disk.ts";
+import { makeDurableFolder } from "../../../server/storage/disk/durable-folder.ts";
 import type { RestoredMarker } from "../../types/restore/restored-marker.ts";
 import { JobError } from "../job/job-error.ts";
 

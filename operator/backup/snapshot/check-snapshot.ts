@@ -1,7 +1,7 @@
-import type { DiskFile } from "../../../server/ports/disk.ts";
-import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
-import { hasTrailer, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";
-import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
+import { BboltReader } from "../../../server/storage/snapshot/bbolt-reader.ts";
+import { hasTrailer, verifyTrailer } from "../../../server/storage/snapshot/snapshot-file.ts";
+import { SnapshotError } from "../../../server/storage/snapshot/snapshot-error.ts";
 import { fileDigest } from "./file-digest.ts";
 import { JobError } from "../job/job-error.ts";
 import { readSnapshotSummary, type SnapshotSummary } from "./snapshot-summary.ts";

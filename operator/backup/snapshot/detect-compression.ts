@@ -1,4 +1,4 @@
-import type { DiskFile } from "../../../server/ports/disk.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
 
 /** The first bytes of each format, in hex. A database starts with zeros. */
 const SIGNATURES = [

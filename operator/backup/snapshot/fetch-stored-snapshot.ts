@@ -1,5 +1,5 @@
-import type { DiskFile } from "../../../server/ports/disk.ts";
-import { DiskError } from "../../../server/ports/disk-error.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
+import { DiskError } from "../../../server/lib/ports/disk-error.ts";
 import {
   checkContent,
   checkDigest,

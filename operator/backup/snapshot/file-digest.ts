@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { DiskFile } from "../../../server/ports/disk.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
 
 const CHUNK_BYTES = 1024 * 1024;
 

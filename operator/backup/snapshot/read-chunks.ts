@@ -1,4 +1,4 @@
-import type { DiskFile } from "../../../server/ports/disk.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
 
 /** The number of bytes held in memory on each side of a cipher or a compressor. */
 export const CHUNK_BYTES = 256 * 1024;

@@ -1,10 +1,10 @@
-import { AUTH, META } from "../../../server/backend/buckets.ts";
-import { equalBytes } from "../../../server/base/bytes.ts";
-import { Crc32cStream } from "../../../server/base/crc32c-stream.ts";
-import { DatabaseHasher } from "../../../server/data-dir/store/database-hasher.ts";
-import type { DiskFile } from "../../../server/ports/disk.ts";
-import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
-import { SnapshotError } from "../../../server/snapshot/snapshot-error.ts";
+import { AUTH, META } from "../../../server/storage/backend/buckets.ts";
+import { equalBytes } from "../../../server/lib/base/bytes.ts";
+import { Crc32cStream } from "../../../server/lib/base/crc32c-stream.ts";
+import { DatabaseHasher } from "../../../server/member/data-dir/store/database-hasher.ts";
+import type { DiskFile } from "../../../server/lib/ports/disk.ts";
+import { BboltReader } from "../../../server/storage/snapshot/bbolt-reader.ts";
+import { SnapshotError } from "../../../server/storage/snapshot/snapshot-error.ts";
 
 /**
  * The revisions, hashes and versions of a snapshot. All of them are computed from the file itself, so they describe

@@ -1,5 +1,5 @@
 import { createHash, type Hash } from "node:crypto";
-import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
+import type { Disk, DiskFile } from "../../../server/lib/ports/disk.ts";
 
 /** The size of the batches in which data is written. The incoming chunks have only about 32 KiB each. */
 const WRITE_BYTES = 1024 * 1024;

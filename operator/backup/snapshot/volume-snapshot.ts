@@ -1,15 +1,18 @@
 import { join } from "node:path";
-import { hexId } from "../../../server/base/ids.ts";
+import { hexId } from "../../../server/lib/base/ids.ts";
 import type { SnapshotSource } from "../../etcd/snapshot-source.ts";
 import { VOLUME_SCHEME, type Manifest } from "../../types/backup/manifest.ts";
 import { checkContent } from "./check-snapshot.ts";
 import type { JobDependencies } from "../job/job-dependencies.ts";
-import { messageOf } from "../../../server/base/message-of.ts";
-import { NewerFormatError } from "../../../server/data-dir/data-folder-error.ts";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
-import { readStoppedMember, type StoppedMemberData } from "../../../server/data-dir/restore/read-stopped-member.ts";
-import { beginCopy } from "../../../server/host/leveldb/begin-copy.ts";
-import { DiskError } from "../../../server/ports/disk-error.ts";
+import { messageOf } from "../../../server/lib/base/message-of.ts";
+import { NewerFormatError } from "../../../server/member/data-dir/data-folder-error.ts";
+import { dataFolder } from "../../../server/member/data-dir/data-folder.ts";
+import {
+  readStoppedMember,
+  type StoppedMemberData,
+} from "../../../server/member/data-dir/restore/read-stopped-member.ts";
+import { beginCopy } from "../../../server/storage/leveldb/begin-copy.ts";
+import { DiskError } from "../../../server/lib/ports/disk-error.ts";
 import { JobError } from "../job/job-error.ts";
 import type { SnapshotSummary } from "./snapshot-summary.ts";
 import { spoolDatabase, type SpooledFile } from "./spool.ts";

@@ -1,7 +1,7 @@
 import { pipeline, type Transform } from "node:stream";
 import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
-import { replaceFile } from "../../../server/files/durable-file.ts";
-import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
+import { replaceFile } from "../../../server/storage/disk/durable-file.ts";
+import type { Disk, DiskFile } from "../../../server/lib/ports/disk.ts";
 import { CHUNK_BYTES, readChunks } from "./read-chunks.ts";
 import { spool, writeChunks, type SpooledFile } from "./spool.ts";
 

@@ -1,4 +1,4 @@
-import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
+import type { Disk, DiskFile } from "../../../server/lib/ports/disk.ts";
 import type { ObjectStore, StoredObject } from "./object-store.ts";
 
 /** The size of one ranged read. With `RANGES_IN_FLIGHT` reads at a time, a download uses at most 32 MiB of memory. */

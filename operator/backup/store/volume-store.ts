@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { replaceFile } from "../../../server/files/durable-file.ts";
-import { fileStats } from "../../../server/host/disk/file-stats.ts";
-import { makeDurableFolder } from "../../../server/files/durable-folder.ts";
-import type { Disk, DiskFile } from "../../../server/ports/disk.ts";
-import { DiskError } from "../../../server/ports/disk-error.ts";
+import { replaceFile } from "../../../server/storage/disk/durable-file.ts";
+import { fileStats } from "../../../server/storage/disk/file-stats.ts";
+import { makeDurableFolder } from "../../../server/storage/disk/durable-folder.ts";
+import type { Disk, DiskFile } from "../../../server/lib/ports/disk.ts";
+import { DiskError } from "../../../server/lib/ports/disk-error.ts";
 import { diskErrorMessage } from "../job/disk-error-message.ts";
 import {
   StoreError,

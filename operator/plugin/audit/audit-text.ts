@@ -1,4 +1,4 @@
-import type { AuditKey, CallLine } from "../../../server/policy/audit-line.ts";
+import type { AuditKey, CallLine } from "../../../server/state/policy/audit-line.ts";
 import { formatTable, printable } from "../../../server/cli/io/terminal-text.ts";
 import type { LogCoverage } from "./read-audit-logs.ts";
 

@@ -1,4 +1,4 @@
-import { AUDIT_LINE_START } from "../../../server/policy/audit-line.ts";
+import { AUDIT_LINE_START } from "../../../server/state/policy/audit-line.ts";
 
 const LOAD_MESSAGE = "loaded the policy file";
 /** Matches the time and the checksum, in the JSON format and in the text format. */

@@ -1,4 +1,4 @@
-import { AUDIT_LINE_START, type AuditLine, type CallLine } from "../../../server/policy/audit-line.ts";
+import { AUDIT_LINE_START, type AuditLine, type CallLine } from "../../../server/state/policy/audit-line.ts";
 import { memberContainerStatus } from "../../kube/member-container-status.ts";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { MEMBER_CONTAINER } from "../../types/names.ts";

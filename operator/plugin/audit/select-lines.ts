@@ -1,6 +1,6 @@
-import { overlapsPrefix } from "../../../server/policy/audit-filter.ts";
-import type { AuditKey, CallLine, OmittedKeys } from "../../../server/policy/audit-line.ts";
-import { keyOfText } from "../../../server/policy/key-text.ts";
+import { overlapsPrefix } from "../../../server/state/policy/audit-filter.ts";
+import type { AuditKey, CallLine, OmittedKeys } from "../../../server/state/policy/audit-line.ts";
+import { keyOfText } from "../../../server/state/policy/key-text.ts";
 
 /**
  * Narrows a line to the keys with a prefix. Returns undefined if the line does not concern that prefix. The empty

@@ -1,6 +1,6 @@
 import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
-import type { AuditKey, CallLine } from "../../../server/policy/audit-line.ts";
-import { keyOfText } from "../../../server/policy/key-text.ts";
+import type { AuditKey, CallLine } from "../../../server/state/policy/audit-line.ts";
+import { keyOfText } from "../../../server/state/policy/key-text.ts";
 import { hiddenKeyCount, moreKeys } from "./audit-text.ts";
 
 /** The methods that delete only the key of a lock or of a candidate. */

@@ -12,7 +12,7 @@ import { WAITING_FOR_OPERATOR, type Progress } from "../follow.ts";
 import type { Stage } from "../progress-printer.ts";
 import type { OpenSession } from "../session.ts";
 import { warnIfStale } from "../status/stale-status.ts";
-import { formatBytes } from "../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../server/lib/base/format-bytes.ts";
 
 interface Flags extends ChangeFlags {
   readonly store?: string;

@@ -17,7 +17,7 @@ import { limitsOfPrefix, limitUsage, type LimitUsage, type TimedScrapes } from "
 import { measureUsage } from "../top/measure-usage.ts";
 import { readActivity } from "../top/read-activity.ts";
 import type { PrefixUsage } from "../top/prefix-counter.ts";
-import { formatBytes } from "../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../server/lib/base/format-bytes.ts";
 
 const PROGRESS_INTERVAL_MS = 2000;
 const USAGE_ROWS = 20;

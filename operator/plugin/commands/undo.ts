@@ -10,7 +10,7 @@ import { parsePoint, type PointInTime } from "../point-in-time.ts";
 import type { OpenSession, Session } from "../session.ts";
 import { revisionAt } from "../undo/revision-at.ts";
 import { differences, GuardedWriter, type Difference, type PastSource } from "../undo/undo-prefix.ts";
-import { formatBytes } from "../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../server/lib/base/format-bytes.ts";
 
 const FIRST_READ_TIMEOUT_MS = 60_000;
 

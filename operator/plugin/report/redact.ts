@@ -1,7 +1,7 @@
 import type { KubeObject } from "../../kube/kube-object.ts";
 import { ANNOTATIONS } from "../../types/names.ts";
 import { withoutAuditLines } from "../../types/without-audit-lines.ts";
-import { CALL_WAITS } from "../../../server/base/call-usage.ts";
+import { CALL_WAITS } from "../../../server/lib/base/call-usage.ts";
 
 const REDACTED = "(redacted)";
 

@@ -1,7 +1,7 @@
 import type { ArchiveStatus } from "../../types/backup/archive-schema.ts";
 import { memberProgressText } from "../../types/cluster/member-progress.ts";
 import type { ParentCluster } from "../../types/cluster/seeding-schema.ts";
-import { formatBytes } from "../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../server/lib/base/format-bytes.ts";
 import { formatTable, printable } from "../../../server/cli/io/terminal-text.ts";
 import { relativeTime } from "../output.ts";
 import type { ClusterSummary, MemberSummary } from "./cluster-summary.ts";

@@ -1,6 +1,6 @@
 import { formatTable } from "../../../server/cli/io/terminal-text.ts";
 import { usedShare, type LimitUsage } from "./limit-usage.ts";
-import { formatBytes } from "../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../server/lib/base/format-bytes.ts";
 
 /** Renders the first `maxRows` limits as a table, each beside its usage. */
 export function limitTable(limits: readonly LimitUsage[], maxRows: number): string {

@@ -1,4 +1,4 @@
-import { prefixLength } from "../../../server/base/prefix-length.ts";
+import { prefixLength } from "../../../server/lib/base/prefix-length.ts";
 import { printable } from "../../../server/cli/io/terminal-text.ts";
 
 /** Prefixes beyond this limit are counted together, so that memory stays bounded for any set of keys. */

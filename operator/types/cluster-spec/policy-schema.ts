@@ -4,7 +4,7 @@ import {
   MAX_LIMIT_ENTRIES,
   MAX_NAME_BYTES,
   type LimitName,
-} from "../../../server/policy/policy.ts";
+} from "../../../server/state/policy/policy.ts";
 import type { Rule, Schema } from "../schema/schema.ts";
 
 /** Matches a number with an optional unit of at least 1,000. */

@@ -1,4 +1,4 @@
-import { MIN_BYTES_PER_IO_THREAD } from "../../../server/memory/limits.ts";
+import { MIN_BYTES_PER_IO_THREAD } from "../../../server/lib/memory/limits.ts";
 import { ACCESS } from "../cluster-spec/access-schema.ts";
 import { AUTH, AUTH_REQUIRES_TLS_RULE } from "../cluster-spec/auth-schema.ts";
 import { AUTO_REPLACE } from "../cluster-spec/auto-replace-schema.ts";

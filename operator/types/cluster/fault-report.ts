@@ -1,4 +1,4 @@
-import { IMPAIRMENT_CAUSES, type ImpairmentCause } from "../../../server/base/impairment-cause.ts";
+import { IMPAIRMENT_CAUSES, type ImpairmentCause } from "../../../server/lib/base/impairment-cause.ts";
 
 /** The faults that a member reports about itself, whether or not it serves clients. */
 export interface FaultReport {

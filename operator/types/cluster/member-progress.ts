@@ -1,4 +1,4 @@
-import { formatBytes } from "../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../server/lib/base/format-bytes.ts";
 import type { FromSchema, Schema } from "../schema/schema.ts";
 import { int64, time } from "../schema/status-fields.ts";
 

@@ -1,5 +1,5 @@
-import { parsePolicy } from "../../../server/policy/parse-policy.ts";
-import { PolicyError } from "../../../server/policy/policy-error.ts";
+import { parsePolicy } from "../../../server/state/policy/parse-policy.ts";
+import { PolicyError } from "../../../server/state/policy/policy-error.ts";
 import type { EtcdClusterSpec } from "./etcd-cluster-spec.ts";
 
 /** The most that a ConfigMap holds, and that a member reads. */

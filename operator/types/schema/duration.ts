@@ -1,4 +1,4 @@
-import { goDurationMs } from "../../../server/base/go-duration.ts";
+import { goDurationMs } from "../../../server/lib/base/go-duration.ts";
 import type { Schema } from "./schema.ts";
 
 /**

@@ -1,6 +1,6 @@
 import type { Schema } from "./schema.ts";
 
-export { quantityValue } from "../../../server/base/quantity.ts";
+export { quantityValue } from "../../../server/lib/base/quantity.ts";
 
 /** The schema of a field that holds a Kubernetes quantity: `10Gi`, `500m`, or a plain number. */
 export const QUANTITY = {

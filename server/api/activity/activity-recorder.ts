@@ -1,9 +1,9 @@
-import type { NodeId } from "../base/ids.ts";
-import type { WaitSources } from "../base/wait-sources.ts";
-import { POLL_MS } from "../memory/client-limits.ts";
-import type { ConnectionAccount } from "../memory/connection-account.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { CallRecord } from "../rpc/call-record.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { WaitSources } from "../../lib/base/wait-sources.ts";
+import { POLL_MS } from "../../lib/memory/client-limits.ts";
+import type { ConnectionAccount } from "../../lib/memory/connection-account.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { CallRecord } from "../../lib/rpc/call-record.ts";
 import { BYTES_PER_OPERATION, callerOf, type Caller } from "./load.ts";
 import { Period, type Totals, type Wait } from "./period.ts";
 import { touchedKey, type TouchedKey } from "./touched-key.ts";

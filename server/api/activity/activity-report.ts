@@ -1,8 +1,8 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { must } from "../base/assert.ts";
-import { bytesOf } from "../base/byte-string.ts";
-import type { ConnectionAccount } from "../memory/connection-account.ts";
-import type { CallerSchema, KeyLoadSchema, ReportResponseSchema } from "../proto/gen/kvorum_activity_pb.js";
+import { must } from "../../lib/base/assert.ts";
+import { bytesOf } from "../../lib/base/byte-string.ts";
+import type { ConnectionAccount } from "../../lib/memory/connection-account.ts";
+import type { CallerSchema, KeyLoadSchema, ReportResponseSchema } from "../../lib/proto/gen/kvorum_activity_pb.js";
 import type { ActivityRecorder } from "./activity-recorder.ts";
 import { mergeLoads } from "./heavy-hitters.ts";
 import { callerOf, Load, type Caller } from "./load.ts";

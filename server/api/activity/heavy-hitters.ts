@@ -1,4 +1,4 @@
-import { must } from "../base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 import { Load, subjectId, type Subject } from "./load.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 
 /** In the ranking of keys, this many bytes weigh as much as one operation, so that a large list outranks many gets. */
 export const BYTES_PER_OPERATION = 16 * 1024;

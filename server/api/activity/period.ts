@@ -1,5 +1,5 @@
-import type { ByteString } from "../base/byte-string.ts";
-import type { CallWait } from "../base/call-usage.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { CallWait } from "../../lib/base/call-usage.ts";
 import { HeavyHitters } from "./heavy-hitters.ts";
 import type { Caller, KeyOperation } from "./load.ts";
 import { TopList } from "./top-list.ts";

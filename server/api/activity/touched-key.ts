@@ -1,7 +1,7 @@
-import { byteString, type ByteString } from "../base/byte-string.ts";
-import { prefixLength } from "../base/prefix-length.ts";
-import type { RequestOp, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
-import type { CallRecord } from "../rpc/call-record.ts";
+import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
+import { prefixLength } from "../../lib/base/prefix-length.ts";
+import type { RequestOp, TxnRequest, TxnResponse } from "../../lib/proto/gen/rpc_pb.js";
+import type { CallRecord } from "../../lib/rpc/call-record.ts";
 import { MAX_NAME_LENGTH, type KeyOperation } from "./load.ts";
 
 const DOT = 0x2e;

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { isSecure, tlsPeerOf } from "../rpc/tls-peer.ts";
+import { isSecure, tlsPeerOf } from "../../lib/rpc/tls-peer.ts";
 
 export interface AccessControlOptions {
   /** The origins that browsers may call from. An empty list or `*` allows all origins. */

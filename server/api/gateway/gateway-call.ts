@@ -1,12 +1,12 @@
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
-import type { ResponseConsumer } from "../memory/response-consumer.ts";
-import { STREAM_BYTES } from "../memory/client-limits.ts";
-import type { CallAccount } from "../memory/call-account.ts";
-import { formatRemoteAddress } from "../ports/guard-socket.ts";
-import type { CallContext, CallOrigin } from "../rpc/service.ts";
-import { parseTimeoutMs } from "../rpc/timeout-header.ts";
-import { tlsPeerOf } from "../rpc/tls-peer.ts";
+import type { ResponseConsumer } from "../../lib/memory/response-consumer.ts";
+import { STREAM_BYTES } from "../../lib/memory/client-limits.ts";
+import type { CallAccount } from "../../lib/memory/call-account.ts";
+import { formatRemoteAddress } from "../../lib/ports/guard-socket.ts";
+import type { CallContext, CallOrigin } from "../../lib/rpc/service.ts";
+import { parseTimeoutMs } from "../../lib/rpc/timeout-header.ts";
+import { tlsPeerOf } from "../../lib/rpc/tls-peer.ts";
 
 /** As in grpc-gateway, standard HTTP headers are passed to the gRPC method as metadata whose keys have this prefix. */
 const FORWARDED_PREFIX = "grpcgateway-";

@@ -1,11 +1,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { CallAccount } from "../memory/call-account.ts";
-import type { OutgoingStream } from "../memory/transport.ts";
-import { estimateHeaderBytes } from "../rpc/header-bytes.ts";
-import type { BoundMethod } from "../rpc/service.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import type { CallAccount } from "../../lib/memory/call-account.ts";
+import type { OutgoingStream } from "../../lib/memory/transport.ts";
+import { estimateHeaderBytes } from "../../lib/rpc/header-bytes.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 import { GatewayCall, JSON_COPIES } from "./gateway-call.ts";
 import { GATEWAY_ROUTES } from "./gateway-routes.ts";
 import { callStream, callUnary, errorLine, type JsonCallOptions, type JsonExchange } from "./json-exchange.ts";

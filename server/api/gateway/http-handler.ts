@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { CHECK_NAMES, type CheckName, type CheckResult } from "../api/admin/health-checks.ts";
-import { scrapeResponse, type MetricsText } from "../observability/scrape-response.ts";
-import { requestWork } from "../scheduling/request-work.ts";
+import { CHECK_NAMES, type CheckName, type CheckResult } from "../services/admin/health-checks.ts";
+import { scrapeResponse, type MetricsText } from "../../observability/metrics/scrape-response.ts";
+import { requestWork } from "../../lib/scheduling/request-work.ts";
 import type { HttpHandler } from "./access-control.ts";
 
 /** URLs are limited because Node takes seconds to parse a one-megabyte query. */

@@ -1,8 +1,8 @@
-import { messageOf } from "../base/message-of.ts";
-import { scanMessage } from "../proto/message-scan.ts";
-import type { BoundMethod } from "../rpc/service.ts";
-import { requestWork } from "../scheduling/request-work.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { scanMessage } from "../../lib/proto/message-scan.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
+import { requestWork } from "../../lib/scheduling/request-work.ts";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 import type { Json } from "./json-bytes.ts";
 import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import { JsonThread, type JsonJobContext } from "./json-thread.ts";

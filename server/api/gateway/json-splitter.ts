@@ -1,5 +1,5 @@
-import { DomainError } from "../base/domain-error.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 
 const WHITESPACE: ReadonlySet<string> = new Set(" \t\r\n");
 const QUOTE_OR_ESCAPE = /["\\]/g;

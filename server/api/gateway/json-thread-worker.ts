@@ -1,10 +1,10 @@
 import { parentPort } from "node:worker_threads";
 import { createRegistry } from "@bufbuild/protobuf";
-import { must } from "../base/assert.ts";
-import { messageOf } from "../base/message-of.ts";
-import { file_rpc } from "../proto/gen/rpc_pb.js";
-import { file_v3election } from "../proto/gen/v3election_pb.js";
-import { file_v3lock } from "../proto/gen/v3lock_pb.js";
+import { must } from "../../lib/base/assert.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { file_rpc } from "../../lib/proto/gen/rpc_pb.js";
+import { file_v3election } from "../../lib/proto/gen/v3election_pb.js";
+import { file_v3lock } from "../../lib/proto/gen/v3lock_pb.js";
 import { jsonBytes } from "./json-bytes.ts";
 import { jsonToProtobuf, protobufToJson } from "./json-messages.ts";
 import type { JsonJob, JsonResult } from "./json-thread.ts";

@@ -1,9 +1,9 @@
 import type { Worker } from "node:worker_threads";
-import { isBorrowedBuffer } from "../base/buffer-pool.ts";
-import { must } from "../base/assert.ts";
-import { DomainError } from "../base/domain-error.ts";
-import { Heap } from "../base/heap.ts";
-import { startWorker } from "../threads/start-worker.ts";
+import { isBorrowedBuffer } from "../../lib/base/buffer-pool.ts";
+import { must } from "../../lib/base/assert.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { Heap } from "../../lib/base/heap.ts";
+import { startWorker } from "../../lib/threads/start-worker.ts";
 
 /** A message to convert. A string is JSON. Bytes are protobuf, and their buffer may be transferred to the worker. */
 export interface JsonJob {

@@ -1,4 +1,4 @@
-import type { BoundMethod } from "../rpc/service.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
 import type { Json } from "./json-bytes.ts";
 import { responseToJson } from "./json-codec.ts";
 import type { JsonJobContext } from "./json-thread.ts";

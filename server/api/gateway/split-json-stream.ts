@@ -1,5 +1,5 @@
-import type { CallAccount } from "../memory/call-account.ts";
-import { requestWork } from "../scheduling/request-work.ts";
+import type { CallAccount } from "../../lib/memory/call-account.ts";
+import { requestWork } from "../../lib/scheduling/request-work.ts";
 import { JsonSplitter } from "./json-splitter.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { Code, type Status } from "../rpc/status.ts";
+import { Code, type Status } from "../../lib/rpc/status.ts";
 
 /** The HTTP status for each gRPC code, as in grpc-gateway. */
 const HTTP_STATUS = {

@@ -1,7 +1,7 @@
 import type { RequestHeaders } from "../http2/request-headers.ts";
-import type { BoundMethod } from "../rpc/service.ts";
-import { Code, type Status } from "../rpc/status.ts";
-import { parseTimeoutMs } from "../rpc/timeout-header.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
+import { Code, type Status } from "../../lib/rpc/status.ts";
+import { parseTimeoutMs } from "../../lib/rpc/timeout-header.ts";
 
 const GRPC_CONTENT_TYPE = "application/grpc";
 /**

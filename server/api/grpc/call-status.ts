@@ -1,7 +1,7 @@
-import { byteString } from "../base/byte-string.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
 import { frequentField, frequentFields } from "../http2/header-encoder.ts";
 import { headerField, type HeaderField } from "../http2/header-field.ts";
-import { Code, type Status } from "../rpc/status.ts";
+import { Code, type Status } from "../../lib/rpc/status.ts";
 
 const CONTENT_TYPE = frequentField("content-type", "application/grpc");
 const OK = frequentField("grpc-status", "0");

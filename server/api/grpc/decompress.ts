@@ -1,7 +1,7 @@
 import { promisify } from "node:util";
 import { gunzip } from "node:zlib";
-import { plainBytes } from "../base/bytes.ts";
-import { Semaphore } from "../scheduling/semaphore.ts";
+import { plainBytes } from "../../lib/base/bytes.ts";
+import { Semaphore } from "../../lib/scheduling/semaphore.ts";
 
 /**
  * The maximum number of messages that are decompressed at a time, across all clients. A message may grow a

@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
 import type { ConnectionLimits } from "../http2/connection.ts";
 import type { RequestEvents } from "../http2/request-events.ts";
-import { formatRemoteAddress } from "../ports/guard-socket.ts";
+import { formatRemoteAddress } from "../../lib/ports/guard-socket.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
-import { tlsPeerOf } from "../rpc/tls-peer.ts";
+import { tlsPeerOf } from "../../lib/rpc/tls-peer.ts";
 import { type CallTable, isGrpcRequest } from "./call-request.ts";
 import { trailersOnlyResponse } from "./call-status.ts";
 import type { Caller } from "./caller.ts";

@@ -1,7 +1,7 @@
 import type { RequestListener } from "node:http";
-import type { ClientGuard } from "../ports/client-guard.ts";
-import type { CallObservers } from "../rpc/call-observers.ts";
-import type { BoundMethod } from "../rpc/service.ts";
+import type { ClientGuard } from "../../lib/ports/client-guard.ts";
+import type { CallObservers } from "../../lib/rpc/call-observers.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
 import type { SocketAccounts } from "./listener/socket-accounts.ts";
 
 /** The limits and callbacks of a gRPC server. */

@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 import type { ConnectionLimits } from "../http2/connection.ts";
-import type { BoundMethod } from "../rpc/service.ts";
-import { isSecure } from "../rpc/tls-peer.ts";
-import { after, every, type RunningTimer } from "../timers/after.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
+import { isSecure } from "../../lib/rpc/tls-peer.ts";
+import { after, every, type RunningTimer } from "../../lib/timers/after.ts";
 import { CallTable } from "./call-request.ts";
 import { GrpcConnection } from "./grpc-connection.ts";
 import type { GrpcServerOptions } from "./grpc-server-options.ts";

@@ -1,6 +1,6 @@
-import { must } from "../base/assert.ts";
-import { concatBytes } from "../base/bytes.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import { must } from "../../lib/base/assert.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 
 /** The size of a gRPC message prefix: one byte for the compression flag and four for the length. */
 export const PREFIX_BYTES = 5;

@@ -4,9 +4,9 @@ import { Readable, Writable } from "node:stream";
 import { ErrorCode } from "../http2/error-code.ts";
 import { headerField, type HeaderField } from "../http2/header-field.ts";
 import type { RequestHeaders } from "../http2/request-headers.ts";
-import { MAX_UNDECLARED_BYTES, STREAM_BYTES, UNDECLARED_REQUEST_BYTES } from "../memory/client-limits.ts";
-import type { CallAccount } from "../memory/call-account.ts";
-import type { IncomingRequest, OutgoingStream } from "../memory/transport.ts";
+import { MAX_UNDECLARED_BYTES, STREAM_BYTES, UNDECLARED_REQUEST_BYTES } from "../../lib/memory/client-limits.ts";
+import type { CallAccount } from "../../lib/memory/call-account.ts";
+import type { IncomingRequest, OutgoingStream } from "../../lib/memory/transport.ts";
 import type { HandledSession, HandledStream, RequestHandler } from "./request-handler.ts";
 
 /** The unsent response bytes at which backpressure is applied to the writer. */

@@ -1,7 +1,7 @@
-import type { CallAccount } from "../memory/call-account.ts";
-import { messageOf } from "../base/message-of.ts";
-import { requestWork } from "../scheduling/request-work.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import type { CallAccount } from "../../lib/memory/call-account.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { requestWork } from "../../lib/scheduling/request-work.ts";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 import { MessageReader, PREFIX_BYTES } from "./message-reader.ts";
 import { declaredLength, decompress } from "./decompress.ts";
 

@@ -1,5 +1,5 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { Fifo } from "../base/fifo.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
 
 /** The number of queued requests at which backpressure is applied to the client. */
 const MAX_QUEUED_REQUESTS = 64;

@@ -1,7 +1,7 @@
-import { Fifo } from "../base/fifo.ts";
-import { STREAM_BYTES } from "../memory/client-limits.ts";
-import { requestBytes, type BoundMethod, type StreamCall } from "../rpc/service.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import { STREAM_BYTES } from "../../lib/memory/client-limits.ts";
+import { requestBytes, type BoundMethod, type StreamCall } from "../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 import { type IncomingCall, GrpcCall } from "./grpc-call.ts";
 import type { RequestHandler } from "./request-handler.ts";
 import { MESSAGE_OVERHEAD_BYTES, RequestMessages } from "./request-messages.ts";

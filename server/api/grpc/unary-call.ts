@@ -1,9 +1,9 @@
 import { ErrorCode } from "../http2/error-code.ts";
-import { UNARY_CALL_BYTES } from "../memory/client-limits.ts";
-import type { IncomingRequest } from "../memory/transport.ts";
-import { requestWork } from "../scheduling/request-work.ts";
-import { requestBytes, type BoundMethod, type PendingDecode } from "../rpc/service.ts";
-import { Code, RpcError } from "../rpc/status.ts";
+import { UNARY_CALL_BYTES } from "../../lib/memory/client-limits.ts";
+import type { IncomingRequest } from "../../lib/memory/transport.ts";
+import { requestWork } from "../../lib/scheduling/request-work.ts";
+import { requestBytes, type BoundMethod, type PendingDecode } from "../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 import { type IncomingCall, GrpcCall } from "./grpc-call.ts";
 import { extractSingleMessage, PREFIX_BYTES } from "./message-reader.ts";
 import type { RequestHandler } from "./request-handler.ts";

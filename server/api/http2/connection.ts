@@ -1,5 +1,5 @@
-import { viewOrCopy } from "../base/slab.ts";
-import { equalBytes } from "../base/bytes.ts";
+import { viewOrCopy } from "../../lib/base/slab.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
 import { readSettings, Setting, settingsPayload } from "./client-settings.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { FrameRateLimiter } from "./frame-rate-limiter.ts";

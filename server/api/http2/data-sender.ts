@@ -1,6 +1,6 @@
-import { must } from "../base/assert.ts";
-import { isBorrowedBuffer } from "../base/buffer-pool.ts";
-import { Fifo } from "../base/fifo.ts";
+import { must } from "../../lib/base/assert.ts";
+import { isBorrowedBuffer } from "../../lib/base/buffer-pool.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
 import { DEFAULT_WINDOW_BYTES, Flag, FrameType, MAX_FRAME_BYTES } from "./frame.ts";
 import type { HeaderEncoder } from "./header-encoder.ts";
 import type { HeaderField } from "./header-field.ts";

@@ -1,5 +1,5 @@
-import { assert } from "../base/assert.ts";
-import { concatBytes } from "../base/bytes.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { FRAME_HEADER_BYTES, FrameType, readUint31 } from "./frame.ts";
 

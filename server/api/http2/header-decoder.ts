@@ -1,4 +1,4 @@
-import { byteString } from "../base/byte-string.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
 import { ConnectionError, ErrorCode } from "./error-code.ts";
 import { headerField, type HeaderField } from "./header-field.ts";
 import { HeaderTable, MAX_TABLE_BYTES } from "./header-table.ts";

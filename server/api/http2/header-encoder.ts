@@ -1,4 +1,4 @@
-import { assert } from "../base/assert.ts";
+import { assert } from "../../lib/base/assert.ts";
 import { headerField, type HeaderField } from "./header-field.ts";
 import { HeaderTable, MAX_TABLE_BYTES } from "./header-table.ts";
 import { STATIC_HEADERS } from "./static-headers.ts";

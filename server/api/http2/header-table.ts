@@ -1,4 +1,4 @@
-import { assert } from "../base/assert.ts";
+import { assert } from "../../lib/base/assert.ts";
 import type { HeaderField } from "./header-field.ts";
 import { STATIC_HEADERS } from "./static-headers.ts";
 

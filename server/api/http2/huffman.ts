@@ -1,4 +1,4 @@
-import { assert } from "../base/assert.ts";
+import { assert } from "../../lib/base/assert.ts";
 
 /**
  * HPACK's Huffman code (RFC 7541, appendix B), given as the code length of each byte value and of the EOS symbol. EOS

@@ -1,6 +1,6 @@
-import { bytesOf } from "../base/byte-string.ts";
+import { bytesOf } from "../../lib/base/byte-string.ts";
 import type { ErrorCode } from "./error-code.ts";
-import { writeUint32 } from "../base/uint32.ts";
+import { writeUint32 } from "../../lib/base/uint32.ts";
 import { MAX_FRAME_BYTES, Flag, FRAME_HEADER_BYTES, FrameType } from "./frame.ts";
 
 /** Payloads larger than this are passed on by reference instead of being copied. */

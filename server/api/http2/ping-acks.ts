@@ -1,4 +1,4 @@
-import { equalBytes } from "../base/bytes.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
 import { Flag, FrameType } from "./frame.ts";
 import type { Output } from "./output.ts";
 

@@ -1,4 +1,4 @@
-import { ChurnMap } from "../base/churn-map.ts";
+import { ChurnMap } from "../../lib/base/churn-map.ts";
 import type { Stream } from "./stream.ts";
 
 /** The size of the slot array, which must be a power of two. Most connections have fewer open streams than this. */

@@ -1,4 +1,4 @@
-import type { Fifo } from "../base/fifo.ts";
+import type { Fifo } from "../../lib/base/fifo.ts";
 import type { HeaderField } from "./header-field.ts";
 
 /** One request and its response. `Owner` is the type of its handler. */

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
-import { messageOf } from "../base/message-of.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { Metrics } from "../ports/metrics.ts";
-import { Cluster, Lease, RangeRequestSchema, Watch, type WatchResponse } from "../proto/gen/rpc_pb.js";
-import { encodeWatchResponse } from "../proto/watch-codec.ts";
-import { bindService, type BoundMethod } from "../rpc/service.ts";
-import { pause } from "../timers/pause.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
+import { Cluster, Lease, RangeRequestSchema, Watch, type WatchResponse } from "../../lib/proto/gen/rpc_pb.js";
+import { encodeWatchResponse } from "../../lib/proto/watch-codec.ts";
+import { bindService, type BoundMethod } from "../../lib/rpc/service.ts";
+import { pause } from "../../lib/timers/pause.ts";
 import { clusterProxy } from "./services/cluster-proxy.ts";
 import { forwardedServices } from "./services/forwarded-services.ts";
 import { KeyNamespace } from "./keys/key-namespace.ts";

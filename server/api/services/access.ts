@@ -1,13 +1,13 @@
-import { checkDeletePermitted, checkPutPermitted, checkTxnPermitted } from "../apply/key-permissions.ts";
-import { ANONYMOUS_CALLER, type Caller } from "../auth/caller.ts";
-import type { RequestKeyRange } from "../auth/permission-ranges.ts";
-import { equalBytes } from "../base/bytes.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { Node } from "../node/node.ts";
-import type { Operation } from "../policy/total-by-account.ts";
-import type { TokenSigner } from "../ports/token-signer.ts";
-import type { CallContext } from "../rpc/service.ts";
-import { tokenOf } from "../rpc/token-of.ts";
+import { checkDeletePermitted, checkPutPermitted, checkTxnPermitted } from "../../state/apply/key-permissions.ts";
+import { ANONYMOUS_CALLER, type Caller } from "../../state/auth/caller.ts";
+import type { RequestKeyRange } from "../../state/auth/permission-ranges.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { Operation } from "../../state/policy/total-by-account.ts";
+import type { TokenSigner } from "../../lib/ports/token-signer.ts";
+import type { CallContext } from "../../lib/rpc/service.ts";
+import { tokenOf } from "../../lib/rpc/token-of.ts";
 import { CheckedCall, type AuthChecks } from "./checked-call.ts";
 
 /** The kind of token that this member issues and accepts (etcd's --auth-token). */

@@ -1,5 +1,5 @@
-import type { Caller } from "../auth/caller.ts";
-import type { Index } from "../base/ids.ts";
+import type { Caller } from "../../state/auth/caller.ts";
+import type { Index } from "../../lib/base/ids.ts";
 import { WrappedCall } from "./wrapped-call.ts";
 
 /** The results of a call's auth checks, and the state for which they hold. */

@@ -1,14 +1,14 @@
-import { isReadOnly } from "../apply/txn.ts";
-import type { Compatibility } from "../base/compatibility.ts";
-import type { Node } from "../node/node.ts";
+import { isReadOnly } from "../../state/apply/txn.ts";
+import type { Compatibility } from "../../lib/base/compatibility.ts";
+import type { Node } from "../../member/assembly/node.ts";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   type AlarmRequest,
   type MemberListRequest,
   type RangeRequest,
   type TxnRequest,
-} from "../proto/gen/rpc_pb.js";
-import type { CallContext } from "../rpc/service.ts";
+} from "../../lib/proto/gen/rpc_pb.js";
+import type { CallContext } from "../../lib/rpc/service.ts";
 
 /**
  * The consistency level of an RPC, which determines what the handler waits for before it responds. It does not cover
@@ -21,7 +21,7 @@ export type ConsistencyLevel =
   | "linearizable"
   /**
    * Is served by the leader, which must have confirmed its leadership and applied its committed entries
-   * (`replica/lease-requests`).
+   * (`tasks/lease-requests`).
    */
   | "leader"
   /** Does not wait. The response reflects this member's applied state, or an action local to this member. */

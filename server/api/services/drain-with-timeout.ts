@@ -1,6 +1,6 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { StreamCall } from "../rpc/service.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { StreamCall } from "../../lib/rpc/service.ts";
 
 /** How long a client may stall while it reads a streamed response. Such a response pins an old state of the store. */
 const MAX_STALL_SECONDS = 30;

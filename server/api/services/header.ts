@@ -1,7 +1,7 @@
-import type { ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { WireResponse } from "../mvcc/wire-response.ts";
-import type { Node } from "../node/node.ts";
-import type { RequestContext } from "../replica/proposals.ts";
+import type { ResponseHeader } from "../../lib/proto/gen/rpc_pb.js";
+import { WireResponse } from "../../state/mvcc/wire-response.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { RequestContext } from "../../member/tasks/proposals.ts";
 
 /** Returns the standard response header: the cluster and member IDs, the Raft term and the store revision. */
 export function headerOf(node: Node, revision = node.machine.mvcc.currentRevision): ResponseHeader {

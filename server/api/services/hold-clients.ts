@@ -1,7 +1,7 @@
-import { DomainError } from "../base/domain-error.ts";
-import { Health } from "../proto/gen/health_pb.js";
-import { Membership } from "../proto/gen/kvorum_membership_pb.js";
-import type { BoundMethod, CallContext, StreamCall } from "../rpc/service.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { Health } from "../../lib/proto/gen/health_pb.js";
+import { Membership } from "../../lib/proto/gen/kvorum_membership_pb.js";
+import type { BoundMethod, CallContext, StreamCall } from "../../lib/rpc/service.ts";
 import type { Access } from "./access.ts";
 
 /** The common name of the certificates with which the operator and its Jobs call a member. */

@@ -1,5 +1,5 @@
-import type { DomainError } from "../base/domain-error.ts";
-import type { StreamCall, StreamHandler } from "../rpc/service.ts";
+import type { DomainError } from "../../lib/base/domain-error.ts";
+import type { StreamCall, StreamHandler } from "../../lib/rpc/service.ts";
 import { WrappedStream } from "./wrapped-stream.ts";
 
 /**

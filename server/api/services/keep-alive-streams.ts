@@ -1,9 +1,9 @@
-import { DomainError } from "../base/domain-error.ts";
-import { Fifo } from "../base/fifo.ts";
-import type { LeaseId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../proto/gen/rpc_pb.js";
-import type { CallContext, StreamCall } from "../rpc/service.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from "../../lib/proto/gen/rpc_pb.js";
+import type { CallContext, StreamCall } from "../../lib/rpc/service.ts";
 import { LongCall } from "./long-call.ts";
 
 /** The renewals of one stream that may be under way. A client has one stream for all its leases. */

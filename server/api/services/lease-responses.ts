@@ -1,16 +1,16 @@
 import { create } from "@bufbuild/protobuf";
-import type { LeaseId } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
-import { recordsSize, WireResponse, writeRecords } from "../mvcc/wire-response.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import { recordsSize, WireResponse, writeRecords } from "../../state/mvcc/wire-response.ts";
 import {
   LeaseStatusSchema,
   type LeaseLeasesResponse,
   type LeaseStatus,
   type LeaseTimeToLiveResponse,
   type ResponseHeader,
-} from "../proto/gen/rpc_pb.js";
-import { encodeHeader } from "../proto/header-codec.ts";
-import { lengthDelimitedSize, numberFieldSize, type WireWriter } from "../proto/wire.ts";
+} from "../../lib/proto/gen/rpc_pb.js";
+import { encodeHeader } from "../../lib/proto/header-codec.ts";
+import { lengthDelimitedSize, numberFieldSize, type WireWriter } from "../../lib/proto/wire.ts";
 
 const HEADER_TAG = 0x0a;
 const TAG = { leases: 0x12, leaseId: 0x08, id: 0x10, ttl: 0x18, grantedTtl: 0x20, keys: 0x2a } as const;

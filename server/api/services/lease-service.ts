@@ -1,20 +1,20 @@
 import { create } from "@bufbuild/protobuf";
-import { checkLeaseReadable, checkLeaseWritable } from "../apply/key-permissions.ts";
-import type { Caller } from "../auth/caller.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { LeaseId } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
-import type { Fetching } from "../mvcc/fetching.ts";
-import { RECORD_OVERHEAD_BYTES } from "../mvcc/key-version.ts";
-import type { Node } from "../node/node.ts";
+import { checkLeaseReadable, checkLeaseWritable } from "../../state/apply/key-permissions.ts";
+import type { Caller } from "../../state/auth/caller.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import type { Fetching } from "../../state/mvcc/fetching.ts";
+import { RECORD_OVERHEAD_BYTES } from "../../state/mvcc/key-version.ts";
+import type { Node } from "../../member/assembly/node.ts";
 import {
   LeaseTimeToLiveResponseSchema,
   type Lease,
   type LeaseGrantResponse,
   type LeaseKeepAliveResponse,
   type LeaseRevokeResponse,
-} from "../proto/gen/rpc_pb.js";
-import type { CallContext, Implementation } from "../rpc/service.ts";
+} from "../../lib/proto/gen/rpc_pb.js";
+import type { CallContext, Implementation } from "../../lib/rpc/service.ts";
 import type { Access } from "./access.ts";
 import { KeepAliveStreams } from "./keep-alive-streams.ts";
 import { LeaseKeysWireResponse, LeaseListWireResponse, SLICE_LEASES } from "./lease-responses.ts";

@@ -1,4 +1,4 @@
-import type { CallLogin } from "../rpc/service.ts";
+import type { CallLogin } from "../../lib/rpc/service.ts";
 import { WrappedCall } from "./wrapped-call.ts";
 
 /**

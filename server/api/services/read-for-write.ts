@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
-import { needsRecords } from "../apply/compare.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { Node } from "../node/node.ts";
-import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
-import { RequestOpSchema, TxnRequestSchema, type RequestOp, type TxnRequest } from "../proto/gen/rpc_pb.js";
-import type { RequestContext } from "../replica/proposals.ts";
+import { needsRecords } from "../../state/apply/compare.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { InternalRaftRequest } from "../../lib/proto/gen/raft_internal_pb.js";
+import { RequestOpSchema, TxnRequestSchema, type RequestOp, type TxnRequest } from "../../lib/proto/gen/rpc_pb.js";
+import type { RequestContext } from "../../member/tasks/proposals.ts";
 
 /**
  * Reads the stored records that a write would need for its compares and its response, and rejects unless it gets them all.

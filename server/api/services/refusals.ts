@@ -1,6 +1,6 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { Node } from "../node/node.ts";
-import { AlarmType } from "../proto/gen/rpc_pb.js";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import { AlarmType } from "../../lib/proto/gen/rpc_pb.js";
 
 /** Throws if this member is a learner, unless the request is a serializable read. */
 export function refuseOnLearner(node: Node, isSerializableRead = false): void {

@@ -1,10 +1,10 @@
-import { DomainError } from "../base/domain-error.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { Node } from "../node/node.ts";
-import { ROUGHLY, type Timer } from "../ports/clock.ts";
-import type { BoundMethod, CallContext, StreamCall, StreamHandler } from "../rpc/service.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import { ROUGHLY, type Timer } from "../../lib/ports/clock.ts";
+import type { BoundMethod, CallContext, StreamCall, StreamHandler } from "../../lib/rpc/service.ts";
 import { InterruptibleStream } from "./interruptible-stream.ts";
-import { followsRedirects } from "../rpc/follows-redirects.ts";
+import { followsRedirects } from "../../lib/rpc/follows-redirects.ts";
 
 /**
  * The number of election timeouts without a leader after which a stream that requires a leader fails (etcd's v3rpc

@@ -1,6 +1,6 @@
-import { Health } from "../proto/gen/health_pb.js";
-import { Activity } from "../proto/gen/kvorum_activity_pb.js";
-import { Membership } from "../proto/gen/kvorum_membership_pb.js";
+import { Health } from "../../lib/proto/gen/health_pb.js";
+import { Activity } from "../../lib/proto/gen/kvorum_activity_pb.js";
+import { Membership } from "../../lib/proto/gen/kvorum_membership_pb.js";
 import {
   Auth,
   Cluster,
@@ -16,20 +16,20 @@ import {
   Watch,
   type LeaseKeepAliveResponse,
   type PutResponse,
-} from "../proto/gen/rpc_pb.js";
-import { Election } from "../proto/gen/v3election_pb.js";
-import { Lock } from "../proto/gen/v3lock_pb.js";
-import { wireResponseEncoder } from "../mvcc/wire-response.ts";
-import { decodeKeepAlive, encodeKeepAliveResponse } from "../proto/keep-alive-codec.ts";
-import { decodeTxn, decodeTxnInSlices } from "../proto/nested-requests.ts";
-import { decodePut, encodePutResponse } from "../proto/put-codec.ts";
-import { decodeRange } from "../proto/range-codec.ts";
-import { bindService, type BoundMethod } from "../rpc/service.ts";
-import { IdGenerator } from "../base/id-generator.ts";
-import { requestTimeoutMs } from "../node/node-options.ts";
-import type { Node } from "../node/node.ts";
-import type { ActivePolicy } from "../policy/active-policy.ts";
-import type { PasswordHasher } from "../ports/password-hasher.ts";
+} from "../../lib/proto/gen/rpc_pb.js";
+import { Election } from "../../lib/proto/gen/v3election_pb.js";
+import { Lock } from "../../lib/proto/gen/v3lock_pb.js";
+import { wireResponseEncoder } from "../../state/mvcc/wire-response.ts";
+import { decodeKeepAlive, encodeKeepAliveResponse } from "../../lib/proto/keep-alive-codec.ts";
+import { decodeTxn, decodeTxnInSlices } from "../../lib/proto/nested-requests.ts";
+import { decodePut, encodePutResponse } from "../../lib/proto/put-codec.ts";
+import { decodeRange } from "../../lib/proto/range-codec.ts";
+import { bindService, type BoundMethod } from "../../lib/rpc/service.ts";
+import { IdGenerator } from "../../lib/base/id-generator.ts";
+import { requestTimeoutMs } from "../../member/assembly/node-options.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { ActivePolicy } from "../../state/policy/active-policy.ts";
+import type { PasswordHasher } from "../../lib/ports/password-hasher.ts";
 import { Access, type TokenScheme } from "./access.ts";
 import { activityService, type ActivitySource } from "./admin/activity-service.ts";
 import { authService } from "./admin/auth-service.ts";

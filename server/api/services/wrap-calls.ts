@@ -1,6 +1,6 @@
-import type { Node } from "../node/node.ts";
-import type { Tracer } from "../ports/tracer.ts";
-import type { BoundMethod } from "../rpc/service.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { Tracer } from "../../lib/ports/tracer.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
 import { auditCalls } from "./audit/audit-calls.ts";
 import type { AuditLog } from "./audit/audit-log.ts";
 import { holdClients, type ClientHold } from "./hold-clients.ts";

@@ -1,7 +1,7 @@
-import type { Redirection } from "../base/redirection.ts";
-import type { ResponseConsumer } from "../memory/response-consumer.ts";
-import type { CallAudit } from "../rpc/call-audit.ts";
-import type { CallOrigin, CallContext, CallLogin } from "../rpc/service.ts";
+import type { Redirection } from "../../lib/base/redirection.ts";
+import type { ResponseConsumer } from "../../lib/memory/response-consumer.ts";
+import type { CallAudit } from "../../lib/rpc/call-audit.ts";
+import type { CallOrigin, CallContext, CallLogin } from "../../lib/rpc/service.ts";
 
 /** A base class for wrappers of a call's context. It forwards everything that a subclass does not override. */
 export abstract class WrappedCall implements CallContext {

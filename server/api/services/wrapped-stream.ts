@@ -1,4 +1,4 @@
-import type { MovePreparation, StreamCall } from "../rpc/service.ts";
+import type { MovePreparation, StreamCall } from "../../lib/rpc/service.ts";
 import { WrappedCall } from "./wrapped-call.ts";
 
 /** A base class for stream wrappers. It forwards everything that a subclass does not override to the wrapped stream. */

@@ -6,7 +6,7 @@ import type { ClientTls } from "../../client/client-tls.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { isPlaintextUrl } from "../../client/grpc-target.ts";
 import type { UserLogin } from "../../client/login.ts";
-import { parseDuration } from "../../config/values/duration.ts";
+import { parseDuration } from "../../process/config/values/duration.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { DEFAULT_ENDPOINT, parseBooleanFlag, type ConnectionFlags } from "./connection-flags.ts";
 

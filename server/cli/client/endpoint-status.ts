@@ -1,4 +1,4 @@
-import type { StatusResponse } from "../../proto/gen/rpc_pb.js";
+import type { StatusResponse } from "../../lib/proto/gen/rpc_pb.js";
 import { CommandError } from "../command-error.ts";
 import type { CommandOptions } from "./client-options.ts";
 import { withClient } from "./with-client.ts";

@@ -2,7 +2,7 @@ import { buffer } from "node:stream/consumers";
 import type { Client } from "../../client/client.ts";
 import { prefixEnd } from "../../client/prefix-end.ts";
 import { watchChanges } from "../../client/watch-changes.ts";
-import { Event_EventType } from "../../proto/gen/kv_pb.js";
+import { Event_EventType } from "../../lib/proto/gen/kv_pb.js";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { StandardOutput } from "../io/standard-output.ts";
 import type { CommandOptions } from "./client-options.ts";

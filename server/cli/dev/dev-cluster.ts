@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { KeySpace } from "../../client/key-space.ts";
-import { isUnderNohup } from "../../main/signals.ts";
+import { isUnderNohup } from "../../process/lifecycle/signals.ts";
 import { withClient } from "../client/with-client.ts";
 import { CommandError } from "../command-error.ts";
 import { commandForUser } from "../own-command.ts";

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { pause } from "../../timers/pause.ts";
+import { pause } from "../../lib/timers/pause.ts";
 import { CommandError } from "../command-error.ts";
 import { ownCommand } from "../own-command.ts";
 import { DEV_FOLDER_VARIABLE } from "./exit-with-parent.ts";

@@ -1,5 +1,5 @@
-import { ALL_FLAGS } from "../../config/flags/options.ts";
-import { flagVariableName } from "../../config/sources/environment.ts";
+import { ALL_FLAGS } from "../../process/config/flags/options.ts";
+import { flagVariableName } from "../../process/config/sources/environment.ts";
 
 /** Matches the flags that set a member's identity, files, addresses, TLS or way of joining a cluster. */
 const LAYOUT_FLAG =

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { ALL_BUCKETS, bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../backend/buckets.ts";
+import { ALL_BUCKETS, bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../storage/backend/buckets.ts";
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, explainError } from "../command-error.ts";
 import { subcommand } from "../command-line.ts";

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import { DEFAULT_COMPATIBILITY } from "../../base/compatibility.ts";
-import { KVORUM_VERSION } from "../../base/versions.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { BboltReader } from "../../snapshot/bbolt-reader.ts";
-import { snapshotStatus } from "../../snapshot/snapshot-file.ts";
+import { DEFAULT_COMPATIBILITY } from "../../lib/base/compatibility.ts";
+import { KVORUM_VERSION } from "../../lib/base/versions.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { BboltReader } from "../../storage/snapshot/bbolt-reader.ts";
+import { snapshotStatus } from "../../storage/snapshot/snapshot-file.ts";
 import { CommandError } from "../command-error.ts";
 import {
   requireSingleArgument,

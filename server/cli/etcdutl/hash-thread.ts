@@ -1,7 +1,7 @@
 import { once } from "node:events";
-import type { DiskFile } from "../../ports/disk.ts";
-import { hashFilePrefix } from "../../snapshot/snapshot-file.ts";
-import { startWorker } from "../../threads/start-worker.ts";
+import type { DiskFile } from "../../lib/ports/disk.ts";
+import { hashFilePrefix } from "../../storage/snapshot/snapshot-file.ts";
+import { startWorker } from "../../lib/threads/start-worker.ts";
 
 export interface HashJob {
   readonly path: string;

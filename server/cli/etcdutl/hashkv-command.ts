@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import type { Revision } from "../../base/ids.ts";
-import type { HashKvResult } from "../../mvcc/hash.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { HashKvResult } from "../../state/mvcc/hash.ts";
 import { requireOneArgument } from "./cobra-arguments.ts";
 import { CommandError } from "../command-error.ts";
 import { subcommand } from "../command-line.ts";

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { parseDuration } from "../../config/values/duration.ts";
+import { parseDuration } from "../../process/config/values/duration.ts";
 import { CommandError } from "../command-error.ts";
 
 /**

@@ -4,7 +4,7 @@ import {
   isOlderVersion,
   formatMinorVersion,
   type MinorVersion,
-} from "../../base/minor-version.ts";
+} from "../../lib/base/minor-version.ts";
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, ExitCode } from "../command-error.ts";
 import { subcommand } from "../command-line.ts";

@@ -1,5 +1,5 @@
-import { DEFAULT_COMPATIBILITY } from "../../base/compatibility.ts";
-import { must } from "../../base/assert.ts";
+import { DEFAULT_COMPATIBILITY } from "../../lib/base/compatibility.ts";
+import { must } from "../../lib/base/assert.ts";
 import {
   isOlderVersion,
   formatMinorVersion,
@@ -10,13 +10,13 @@ import {
   IMPLICIT_STORAGE_VERSION,
   validateStorageUpdate,
   type MinorVersion,
-} from "../../base/minor-version.ts";
-import { bucketKey, META } from "../../backend/buckets.ts";
-import type { Store } from "../../backend/store.ts";
-import { readUint64 } from "../../backend/uint64.ts";
-import { decodeUtf8 } from "../../base/utf8-text.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { walExists } from "../../wal/wal.ts";
+} from "../../lib/base/minor-version.ts";
+import { bucketKey, META } from "../../storage/backend/buckets.ts";
+import type { Store } from "../../storage/backend/store.ts";
+import { readUint64 } from "../../storage/backend/uint64.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { walExists } from "../../storage/wal/wal.ts";
 import { CommandError } from "../command-error.ts";
 import { withStoppedMember } from "./stopped-member.ts";
 import { toolLog } from "../io/tool-log.ts";

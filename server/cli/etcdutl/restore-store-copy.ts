@@ -1,14 +1,14 @@
 import { basename, join } from "node:path";
-import { scanRows } from "../../data-dir/restore/read-stopped-member.ts";
-import { restoreRows, type RestoreTarget } from "../../data-dir/restore/restore-snapshot.ts";
-import { ALL_BUCKETS } from "../../backend/buckets.ts";
-import type { StoreScan } from "../../backend/store.ts";
-import { discardUnfinishedRevision } from "../../data-dir/store/discard-unfinished-revision.ts";
-import { storeFolders } from "../../data-dir/store/store-folders.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { rejectMissingLog } from "../../host/leveldb/leveldown-damage.ts";
-import { cloneStore } from "../../host/store/clone-store.ts";
-import { damageOf } from "../../ports/damage-error.ts";
+import { scanRows } from "../../member/data-dir/restore/read-stopped-member.ts";
+import { restoreRows, type RestoreTarget } from "../../member/data-dir/restore/restore-snapshot.ts";
+import { ALL_BUCKETS } from "../../storage/backend/buckets.ts";
+import type { StoreScan } from "../../storage/backend/store.ts";
+import { discardUnfinishedRevision } from "../../storage/backend/discard-unfinished-revision.ts";
+import { storeFolders } from "../../member/data-dir/store/store-folders.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { rejectMissingLog } from "../../storage/leveldb/leveldown-damage.ts";
+import { cloneStore } from "../../storage/store/clone-store.ts";
+import { damageOf } from "../../lib/ports/damage-error.ts";
 import { CommandError } from "../command-error.ts";
 import { withScratchFolder } from "./scratch-folder.ts";
 

@@ -1,8 +1,8 @@
 import { existsSync, statSync, type Stats } from "node:fs";
 import { chmod, lchown, lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { lockPath, type DataFolder } from "../../data-dir/data-folder.ts";
-import { conversionMarkerPath, etcdDatabasePath } from "../../data-dir/safeguards/etcd-guard.ts";
+import { lockPath, type DataFolder } from "../../member/data-dir/data-folder.ts";
+import { conversionMarkerPath, etcdDatabasePath } from "../../member/data-dir/safeguards/etcd-guard.ts";
 
 const GROUP_WRITE = 0o020;
 

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
-import { restoringFolder } from "../../data-dir/data-folder.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
+import { restoringFolder } from "../../member/data-dir/data-folder.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
 
 /** Runs a restore with a temporary folder in its target data directory. A failure leaves no folder behind. */
 export async function withScratchFolder<T>(root: string, restore: (scratch: string) => Promise<T>): Promise<T> {

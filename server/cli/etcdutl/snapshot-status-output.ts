@@ -1,5 +1,5 @@
-import { formatByteSize } from "../../base/format-byte-size.ts";
-import type { SnapshotStatus } from "../../snapshot/snapshot-file.ts";
+import { formatByteSize } from "../../lib/base/format-byte-size.ts";
+import type { SnapshotStatus } from "../../storage/snapshot/snapshot-file.ts";
 import type { PrintableResult } from "./result-printer.ts";
 
 /** Converts a snapshot's status into the output of `etcdutl snapshot status`. */

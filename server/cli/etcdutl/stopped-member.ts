@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import type { Store } from "../../backend/store.ts";
-import { readFormat } from "../../data-dir/format-file.ts";
-import { newestStoreFolder } from "../../data-dir/store/store-folders.ts";
-import { openDiskStore } from "../../host/store/open-store.ts";
-import { nodeClock } from "../../host/node-clock.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { dataFolder, type DataFolder, lockPath } from "../../data-dir/data-folder.ts";
-import { lockDataDir } from "../../data-dir/data-dir-lock.ts";
-import { etcdDatabasePath, hasEtcdDatabase } from "../../data-dir/safeguards/etcd-guard.ts";
-import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
-import { pause } from "../../ports/pause.ts";
+import type { Store } from "../../storage/backend/store.ts";
+import { readFormat } from "../../member/data-dir/format-file.ts";
+import { newestStoreFolder } from "../../member/data-dir/store/store-folders.ts";
+import { openDiskStore } from "../../storage/store/open-store.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { dataFolder, type DataFolder, lockPath } from "../../member/data-dir/data-folder.ts";
+import { lockDataDir } from "../../member/data-dir/data-dir-lock.ts";
+import { etcdDatabasePath, hasEtcdDatabase } from "../../member/data-dir/safeguards/etcd-guard.ts";
+import { DiskError, LOCK_HELD } from "../../lib/ports/disk-error.ts";
+import { pause } from "../../lib/ports/pause.ts";
 import { CommandError } from "../command-error.ts";
 import { returnFiles } from "./return-files.ts";
 

@@ -1,15 +1,15 @@
 import type { DestinationStream } from "pino";
-import { messageOf } from "../../base/message-of.ts";
-import type { Config } from "../../config/config.ts";
-import { JOURNAL_OUTPUT, type LogRotation } from "../../config/features/log-settings.ts";
-import { RotatingLogFile } from "../../host/disk/rotating-log-file.ts";
-import { JOURNAL_SOCKET, JournalStream } from "../../host/log/journal-stream.ts";
-import { standardStream } from "../../host/log/standard-stream.ts";
-import { jsonLogger } from "../../observability/json-logger.ts";
-import { logDestination } from "../../observability/log-destination.ts";
-import { LogQueue } from "../../observability/log-queue.ts";
-import type { LogOutput } from "../../ports/log-output.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Config } from "../../process/config/config.ts";
+import { JOURNAL_OUTPUT, type LogRotation } from "../../process/config/features/log-settings.ts";
+import { RotatingLogFile } from "../../observability/logs/rotating-log-file.ts";
+import { JOURNAL_SOCKET, JournalStream } from "../../observability/logs/journal-stream.ts";
+import { standardStream } from "../../observability/logs/standard-stream.ts";
+import { jsonLogger } from "../../observability/logs/json-logger.ts";
+import { logDestination } from "../../observability/logs/log-destination.ts";
+import { LogQueue } from "../../observability/logs/log-queue.ts";
+import type { LogOutput } from "../../lib/ports/log-output.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { CommandError } from "../command-error.ts";
 
 /** Creates a member's logger from its configuration. If an output cannot be opened, throws an error that names it. */

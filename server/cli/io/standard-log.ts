@@ -1,7 +1,7 @@
 import type { DestinationStream } from "pino";
-import { standardStream } from "../../host/log/standard-stream.ts";
-import { LogQueue } from "../../observability/log-queue.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { standardStream } from "../../observability/logs/standard-stream.ts";
+import { LogQueue } from "../../observability/logs/log-queue.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /** Creates a logger on standard error, which never waits for its reader. */
 export function standardErrorLogger<L extends Pick<Logger, "error">>(create: (destination: DestinationStream) => L): L {

@@ -1,4 +1,4 @@
-import type { Logger } from "../../ports/logger.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /**
  * Writes a log line in the format of etcd's tools. It goes to standard error, because standard output is reserved for

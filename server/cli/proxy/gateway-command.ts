@@ -1,26 +1,26 @@
 import { lookup } from "node:dns/promises";
 import { readFileSync } from "node:fs";
-import { messageOf } from "../../base/message-of.ts";
-import { computeMaxConnections } from "../../config/features/max-connections.ts";
-import { splitHostPort } from "../../config/values/server-url.ts";
-import { cryptoRandom } from "../../host/crypto-random.ts";
-import { nodeClock } from "../../host/node-clock.ts";
-import { notifyReady } from "../../host/notify-ready.ts";
-import { trustSystemCAs } from "../../host/x509/system-cas.ts";
-import { openFilesMax } from "../../host/process-limits.ts";
-import { jsonLogger } from "../../observability/json-logger.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { computeMaxConnections } from "../../process/config/features/max-connections.ts";
+import { splitHostPort } from "../../process/config/values/server-url.ts";
+import { cryptoRandom } from "../../lib/system/crypto-random.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { notifyReady } from "../../process/lifecycle/notify-ready.ts";
+import { trustSystemCAs } from "../../security/x509/system-cas.ts";
+import { openFilesMax } from "../../lib/system/process-limits.ts";
+import { jsonLogger } from "../../observability/logs/json-logger.ts";
 import { standardErrorLogger } from "../io/standard-log.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { Remote } from "../../proxy/tcp/remote-picker.ts";
-import { MIN_SILENCE_TIMEOUT_MS } from "../../proxy/tcp/member-probe.ts";
-import { discoverEndpoints, type DiscoveredEndpoint } from "../../proxy/tcp/srv-discovery.ts";
-import { TcpGateway } from "../../proxy/tcp/tcp-gateway.ts";
-import { handleFailures } from "../../main/fatal.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Remote } from "../../api/proxy/tcp/remote-picker.ts";
+import { MIN_SILENCE_TIMEOUT_MS } from "../../api/proxy/tcp/member-probe.ts";
+import { discoverEndpoints, type DiscoveredEndpoint } from "../../api/proxy/tcp/srv-discovery.ts";
+import { TcpGateway } from "../../api/proxy/tcp/tcp-gateway.ts";
+import { handleFailures } from "../../process/lifecycle/fatal.ts";
 import { followEndpointsFile, parseRemotes, readEndpointsFile } from "./gateway-endpoints.ts";
 import { GATEWAY } from "./gateway-options.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 import { proxyMain, ProxyStartupError } from "../proxy-main.ts";
-import { onShutdownSignal } from "../../main/signals.ts";
+import { onShutdownSignal } from "../../process/lifecycle/signals.ts";
 
 /** Runs `etcd gateway`, which forwards TCP connections to the members of a cluster. */
 export async function gatewayMain(args: readonly string[]): Promise<void> {

@@ -1,11 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
-import { messageOf } from "../../base/message-of.ts";
-import { fileText } from "../../config/sources/file-text.ts";
-import { PORT_MAX, splitHostPort } from "../../config/values/server-url.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { addressOf, type Remote } from "../../proxy/tcp/remote-picker.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { fileText } from "../../process/config/sources/file-text.ts";
+import { PORT_MAX, splitHostPort } from "../../process/config/values/server-url.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { addressOf, type Remote } from "../../api/proxy/tcp/remote-picker.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
 /** The file is polled, because the kubelet replaces a mounted one by swapping a symbolic link further up. */

@@ -1,4 +1,4 @@
-import type { Option } from "../../config/flags/option.ts";
+import type { Option } from "../../process/config/flags/option.ts";
 import type { ProxyCommand } from "./proxy-arguments.ts";
 
 /** The flag for the address on which to listen for clients. The gateway and the gRPC proxy share it. */

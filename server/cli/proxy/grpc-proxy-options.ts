@@ -1,4 +1,4 @@
-import type { Option } from "../../config/flags/option.ts";
+import type { Option } from "../../process/config/flags/option.ts";
 import { DISCOVERY_OPTIONS, LISTEN_ADDRESS } from "./gateway-options.ts";
 import type { ProxyCommand } from "./proxy-arguments.ts";
 

@@ -1,17 +1,17 @@
 import type { Socket } from "node:net";
-import { messageOf } from "../../base/message-of.ts";
-import { computeMaxConnections } from "../../config/features/max-connections.ts";
-import { parseServerUrl, isTlsUrl, splitHostPort } from "../../config/values/server-url.ts";
-import { ConnectionLimiter } from "../../grpc/listener/connection-limiter.ts";
-import type { GrpcServer } from "../../grpc/grpc-server.ts";
-import type { HttpResponder } from "../../grpc/http1/guarded-requests.ts";
-import { httpServers } from "../../grpc/http1/http-servers.ts";
-import { listenTarget } from "../../grpc/listener/listen-target.ts";
-import type { ListenerTls } from "../../grpc/listener/connection-setup.ts";
-import { SharedListener } from "../../grpc/listener/shared-listener.ts";
-import { openFilesMax } from "../../host/process-limits.ts";
-import type { ClientGuard } from "../../ports/client-guard.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { computeMaxConnections } from "../../process/config/features/max-connections.ts";
+import { parseServerUrl, isTlsUrl, splitHostPort } from "../../process/config/values/server-url.ts";
+import { ConnectionLimiter } from "../../api/grpc/listener/connection-limiter.ts";
+import type { GrpcServer } from "../../api/grpc/grpc-server.ts";
+import type { HttpResponder } from "../../api/grpc/http1/guarded-requests.ts";
+import { httpServers } from "../../api/grpc/http1/http-servers.ts";
+import { listenTarget } from "../../api/grpc/listener/listen-target.ts";
+import type { ListenerTls } from "../../api/grpc/listener/connection-setup.ts";
+import { SharedListener } from "../../api/grpc/listener/shared-listener.ts";
+import { openFilesMax } from "../../lib/system/process-limits.ts";
+import type { ClientGuard } from "../../lib/ports/client-guard.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
 /** The gRPC and HTTP handlers that serve a port's connections. */

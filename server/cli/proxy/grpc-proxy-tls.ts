@@ -1,19 +1,19 @@
 import { X509Certificate } from "node:crypto";
 import { join } from "node:path";
-import { openSslCipher } from "../../config/values/cipher-suites.ts";
-import { splitHostPort } from "../../config/values/server-url.ts";
-import { tlsVersion } from "../../config/values/tls-version.ts";
-import { nodeClock } from "../../host/node-clock.ts";
-import { trustSystemCAs } from "../../host/x509/system-cas.ts";
-import { ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
+import { openSslCipher } from "../../process/config/values/cipher-suites.ts";
+import { splitHostPort } from "../../process/config/values/server-url.ts";
+import { tlsVersion } from "../../process/config/values/tls-version.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { trustSystemCAs } from "../../security/x509/system-cas.ts";
+import { ServerTls, type TlsFiles } from "../../security/tls/tls-files.ts";
 import {
   ReloadingTlsMaterial,
   TlsFileError,
   type MaterialFiles,
   type TlsMaterial,
-} from "../../host/tls/tls-material.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { UpstreamPems, UpstreamTls } from "../../proxy/upstream/upstream-channel.ts";
+} from "../../security/tls/tls-material.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { UpstreamPems, UpstreamTls } from "../../api/proxy/upstream/upstream-channel.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 import { ProxyStartupError } from "../proxy-main.ts";
 
@@ -113,7 +113,7 @@ async function resolveServerTlsFiles(flags: FlagValues, logger: Logger): Promise
   }
   if (!flags.isEnabled("auto-tls")) return undefined;
   // Load the certificate generator on demand, because its code is as large as the rest of the proxy.
-  const { ensureSelfSignedCertificate } = await import("../../host/x509/self-signed.ts");
+  const { ensureSelfSignedCertificate } = await import("../../security/x509/self-signed.ts");
   const generated = await ensureSelfSignedCertificate({
     folder: join(flags.text("data-dir"), "fixtures", "proxy"),
     hosts: [splitHostPort(flags.text("listen-addr"))?.host ?? ""],

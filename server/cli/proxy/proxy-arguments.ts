@@ -1,6 +1,6 @@
-import { assert, must } from "../../base/assert.ts";
-import type { Option, OptionKind } from "../../config/flags/option.ts";
-import { parseOptionValue, type OptionValue, type ValueOfKind } from "../../config/flags/option-value.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import type { Option, OptionKind } from "../../process/config/flags/option.ts";
+import { parseOptionValue, type OptionValue, type ValueOfKind } from "../../process/config/flags/option-value.ts";
 
 /** The definition of an etcd command that runs in front of a cluster: `etcd NAME start`. */
 export interface ProxyCommand {

@@ -1,4 +1,4 @@
-import { tlsVersion } from "../../config/values/tls-version.ts";
+import { tlsVersion } from "../../process/config/values/tls-version.ts";
 import type { FlagValues } from "./proxy-arguments.ts";
 
 /**

@@ -1,6 +1,6 @@
-import { BYTES_PER_OPERATION } from "../../activity/load.ts";
-import type { CallWait } from "../../base/call-usage.ts";
-import type { ReportResponse } from "../../proto/gen/kvorum_activity_pb.js";
+import { BYTES_PER_OPERATION } from "../../api/activity/load.ts";
+import type { CallWait } from "../../lib/base/call-usage.ts";
+import type { ReportResponse } from "../../lib/proto/gen/kvorum_activity_pb.js";
 import { printable } from "../io/terminal-text.ts";
 import { findCauses } from "./find-causes.ts";
 import type { Finding } from "./finding.ts";

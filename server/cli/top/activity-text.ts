@@ -1,5 +1,5 @@
-import { CALL_WAITS, type CallWait } from "../../base/call-usage.ts";
-import { formatBytes } from "../../base/format-bytes.ts";
+import { CALL_WAITS, type CallWait } from "../../lib/base/call-usage.ts";
+import { formatBytes } from "../../lib/base/format-bytes.ts";
 import { formatTable } from "../io/terminal-text.ts";
 import type { ActivitySummary, SlowCallRow } from "./activity-summary.ts";
 import type { Finding } from "./finding.ts";

@@ -1,6 +1,6 @@
-import { CALL_WAITS, type CallWait } from "../../base/call-usage.ts";
-import { STALL_MS } from "../../base/io-latency.ts";
-import type { ReportResponse } from "../../proto/gen/kvorum_activity_pb.js";
+import { CALL_WAITS, type CallWait } from "../../lib/base/call-usage.ts";
+import { STALL_MS } from "../../lib/base/io-latency.ts";
+import type { ReportResponse } from "../../lib/proto/gen/kvorum_activity_pb.js";
 import type { Finding } from "./finding.ts";
 import { findLoad, findUnread } from "./load-findings.ts";
 import { clientName, clientText, figure, memberFigures, memberName, percent, totalMs } from "./member-figures.ts";

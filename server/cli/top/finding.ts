@@ -1,4 +1,4 @@
-import type { CallWait } from "../../base/call-usage.ts";
+import type { CallWait } from "../../lib/base/call-usage.ts";
 import type { ClientName } from "./member-figures.ts";
 
 /** One reason why a cluster is slow. Every text in it is printable. */

@@ -1,5 +1,5 @@
-import { formatBytes } from "../../base/format-bytes.ts";
-import type { KeyLoad, ReportResponse } from "../../proto/gen/kvorum_activity_pb.js";
+import { formatBytes } from "../../lib/base/format-bytes.ts";
+import type { KeyLoad, ReportResponse } from "../../lib/proto/gen/kvorum_activity_pb.js";
 import { printable } from "../io/terminal-text.ts";
 import type { Finding } from "./finding.ts";
 import { clientName, clientText, figure, memberName, percent } from "./member-figures.ts";

@@ -1,5 +1,5 @@
-import { CALL_WAITS, type CallWait } from "../../base/call-usage.ts";
-import type { Caller, ReportResponse, Waits } from "../../proto/gen/kvorum_activity_pb.js";
+import { CALL_WAITS, type CallWait } from "../../lib/base/call-usage.ts";
+import type { Caller, ReportResponse, Waits } from "../../lib/proto/gen/kvorum_activity_pb.js";
 import { printable } from "../io/terminal-text.ts";
 
 /** One member's last minute. A share is a fraction of that time. */

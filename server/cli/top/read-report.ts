@@ -1,6 +1,6 @@
 import type { Client } from "../../client/client.ts";
-import type { ReportResponse } from "../../proto/gen/kvorum_activity_pb.js";
-import { Code, RpcError } from "../../rpc/status.ts";
+import type { ReportResponse } from "../../lib/proto/gen/kvorum_activity_pb.js";
+import { Code, RpcError } from "../../lib/rpc/status.ts";
 
 /** A member's report, or the reason why there is none. `source` is the member's pod or endpoint. */
 export type MemberAnswer =

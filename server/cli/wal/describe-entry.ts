@@ -1,8 +1,8 @@
-import { unreachable } from "../../base/assert.ts";
-import { hexId } from "../../base/ids.ts";
-import { utf8Text } from "../../base/utf8-text.ts";
-import { requestOfEntry } from "../../proto/entry-request.ts";
-import { decodeConfChange, decodeConfChangeV2 } from "../../proto/raft-codec-confchange.ts";
+import { unreachable } from "../../lib/base/assert.ts";
+import { hexId } from "../../lib/base/ids.ts";
+import { utf8Text } from "../../lib/base/utf8-text.ts";
+import { requestOfEntry } from "../../lib/proto/entry-request.ts";
+import { decodeConfChange, decodeConfChangeV2 } from "../../lib/proto/raft-codec-confchange.ts";
 import {
   ConfChangeTransition,
   ConfChangeType,
@@ -10,7 +10,7 @@ import {
   type ConfChangeSingle,
   type ConfChangeV2,
   type Entry,
-} from "../../proto/raft-message.ts";
+} from "../../lib/proto/raft-message.ts";
 
 /** Returns a human-readable description of a Raft log entry: its type, and its content as one line of JSON. */
 export function describeEntry(entry: Entry): { readonly type: string; readonly json: string } {

@@ -1,8 +1,8 @@
-import type { Index } from "../../base/ids.ts";
-import type { MinorVersion } from "../../base/minor-version.ts";
-import { newerOf, versionNeeded } from "../../cluster/entry-version.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { readWal } from "../../wal/wal-contents.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { MinorVersion } from "../../lib/base/minor-version.ts";
+import { newerOf, versionNeeded } from "../../state/cluster/entry-version.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { readWal } from "../../storage/wal/wal-contents.ts";
 
 /**
  * Returns the etcd release that is needed to read the WAL entries after the last snapshot. This is the newest release

@@ -1,8 +1,8 @@
-import { must } from "../base/assert.ts";
-import { Fifo } from "../base/fifo.ts";
-import type { Index } from "../base/ids.ts";
-import type { Message } from "../proto/raft-message.ts";
-import { payloadSize } from "../proto/payload-size.ts";
+import { must } from "../../lib/base/assert.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
+import { payloadSize } from "../../lib/proto/payload-size.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 
 const MIB = 1024 * 1024;

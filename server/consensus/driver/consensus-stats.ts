@@ -1,4 +1,4 @@
-import type { Fault } from "../base/domain-error.ts";
+import type { Fault } from "../../lib/base/domain-error.ts";
 
 /** Counters for proposals, reads, snapshot installs and promotions since the process started. */
 export class ConsensusStats {

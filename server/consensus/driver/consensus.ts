@@ -1,6 +1,6 @@
-import { NO_NODE, type Index, type NodeId } from "../base/ids.ts";
-import type { Random } from "../base/prng.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import { NO_NODE, type Index, type NodeId } from "../../lib/base/ids.ts";
+import type { Random } from "../../lib/base/prng.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
 import type {
   Log,
   LogClient,
@@ -10,15 +10,15 @@ import type {
   ProposalResult,
   ClusterProgress,
   StoredPosition,
-} from "../ports/log.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { Network, PeerAddress } from "../ports/network.ts";
-import type { PeerHandlers } from "../ports/peer-handlers.ts";
-import type { ConfChange, ConfChangeV2, Entry } from "../proto/raft-message.ts";
+} from "../../lib/ports/log.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Network, PeerAddress } from "../../lib/ports/network.ts";
+import type { PeerHandlers } from "../../lib/ports/peer-handlers.ts";
+import type { ConfChange, ConfChangeV2, Entry } from "../../lib/proto/raft-message.ts";
 import { entryOfConfChange } from "../raft/conf-change.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import type { Wal } from "../wal/wal.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 import { ElectionHold } from "./safeguards/election-hold.ts";
 import type { Leadership } from "./leadership.ts";
 import { AppendWindow, appendWindowBytes } from "./append-window.ts";

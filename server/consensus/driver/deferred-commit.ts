@@ -1,7 +1,7 @@
-import type { Index } from "../base/ids.ts";
-import { ROUGHLY, type Clock, type Timer } from "../ports/clock.ts";
-import { EntryType, type Entry } from "../proto/raft-message.ts";
-import type { Wal } from "../wal/wal.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import { ROUGHLY, type Clock, type Timer } from "../../lib/ports/clock.ts";
+import { EntryType, type Entry } from "../../lib/proto/raft-message.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 
 /**
  * The longest time that a commit index waits to be written together with new entries. It exceeds the gaps between the

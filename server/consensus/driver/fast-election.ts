@@ -1,5 +1,5 @@
-import type { NodeId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
 import { jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 

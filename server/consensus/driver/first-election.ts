@@ -1,4 +1,4 @@
-import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
+import { NO_NODE, type NodeId, type Term } from "../../lib/base/ids.ts";
 import { jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { OlderCopyGuard } from "./safeguards/older-copy-guard.ts";

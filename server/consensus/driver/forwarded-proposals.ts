@@ -1,6 +1,6 @@
-import type { NodeId, Term } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Entry, Message } from "../proto/raft-message.ts";
+import type { NodeId, Term } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Entry, Message } from "../../lib/proto/raft-message.ts";
 import type { StepResult } from "../raft/raw-node.ts";
 
 /** The interval at which queued proposals are submitted to Raft again. */

@@ -1,8 +1,8 @@
-import { goDurationText } from "../base/go-duration.ts";
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
-import { MessageType, type Message } from "../proto/raft-message.ts";
+import { goDurationText } from "../../lib/base/go-duration.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { MessageType, type Message } from "../../lib/proto/raft-message.ts";
 import type { LogStats } from "./log-stats.ts";
 
 /** Counts and logs late heartbeats of the leader. They never wait for the disk, so they indicate a delayed event loop. */

@@ -1,6 +1,6 @@
-import type { NodeId } from "../base/ids.ts";
-import type { ImpairmentCause } from "../base/impairment-cause.ts";
-import type { Message } from "../proto/raft-message.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { ImpairmentCause } from "../../lib/base/impairment-cause.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { jointCommittedIndex, jointVoters } from "../raft/quorum-joint.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { Status } from "../raft/status.ts";

@@ -1,4 +1,4 @@
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 
 /**
  * Tracks the current and the removed members, according to the entries that the state machine has applied. Incoming

@@ -1,6 +1,6 @@
-import type { Index } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import { pause } from "../ports/pause.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { pause } from "../../lib/ports/pause.ts";
 import type { Pause, PauseDetector } from "./pause-detector.ts";
 import { ReadBarrier, type RequestReadIndex } from "./read-barrier.ts";
 

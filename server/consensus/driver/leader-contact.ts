@@ -1,5 +1,5 @@
-import { NO_NODE, type NodeId } from "../base/ids.ts";
-import { MessageType, type Message } from "../proto/raft-message.ts";
+import { NO_NODE, type NodeId } from "../../lib/base/ids.ts";
+import { MessageType, type Message } from "../../lib/proto/raft-message.ts";
 import type { Configuration } from "../raft/configuration.ts";
 import { makeMessage } from "../raft/make-message.ts";
 import { jointCommittedIndex, jointVoters } from "../raft/quorum-joint.ts";

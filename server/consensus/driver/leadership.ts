@@ -1,4 +1,4 @@
-import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
+import { NO_NODE, type NodeId, type Term } from "../../lib/base/ids.ts";
 import type { LeaderConfirmation } from "./leader-confirmation.ts";
 import type { PauseDetector } from "./pause-detector.ts";
 

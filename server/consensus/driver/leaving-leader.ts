@@ -1,5 +1,5 @@
-import { NO_NODE, type NodeId, type Term } from "../base/ids.ts";
-import { ConfChangeType, type Entry } from "../proto/raft-message.ts";
+import { NO_NODE, type NodeId, type Term } from "../../lib/base/ids.ts";
+import { ConfChangeType, type Entry } from "../../lib/proto/raft-message.ts";
 import { asConfChangeV2, confChangeOfEntry } from "../raft/conf-change.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { Status } from "../raft/status.ts";

@@ -1,12 +1,12 @@
-import type { Index, Term } from "../base/ids.ts";
-import { messageOf } from "../base/message-of.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { Entry } from "../proto/raft-message.ts";
-import { payloadSize } from "../proto/payload-size.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
+import { payloadSize } from "../../lib/proto/payload-size.ts";
 import { limitEntries } from "../raft/limit-entries.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
-import { ENTRY_OVERHEAD_BYTES, type WalCursor } from "../wal/wal-cursor.ts";
-import type { Wal } from "../wal/wal.ts";
+import { ENTRY_OVERHEAD_BYTES, type WalCursor } from "../../storage/wal/wal-cursor.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 
 /** Entries are read in chunks of this size, which equals the size limit of an append message. */
 const CHUNK_BYTES = 1024 * 1024;

@@ -1,9 +1,9 @@
-import type { Index } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { StoredPosition } from "../ports/log.ts";
-import type { Logger } from "../ports/logger.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { StoredPosition } from "../../lib/ports/log.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
-import type { Wal } from "../wal/wal.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 import type { LogRetention } from "./log-retention.ts";
 
 export interface LogCompactorOptions {

@@ -1,9 +1,9 @@
-import { hexId, type Index, type NodeId } from "../base/ids.ts";
-import { messageOf } from "../base/message-of.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
+import { hexId, type Index, type NodeId } from "../../lib/base/ids.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
-import type { Wal } from "../wal/wal.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 import type { LogBacklog } from "./log-backlog.ts";
 
 const MIB = 1024 * 1024;

@@ -1,6 +1,6 @@
-import { Distribution, doublingBounds } from "../base/distribution.ts";
-import type { NodeId } from "../base/ids.ts";
-import type { IoLatency } from "../base/io-latency.ts";
+import { Distribution, doublingBounds } from "../../lib/base/distribution.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { IoLatency } from "../../lib/base/io-latency.ts";
 
 /** etcd's histogram buckets for disk latency, from 1 millisecond to 8 seconds. */
 export const DISK_BOUNDS_S = doublingBounds(0.001, 14);

@@ -1,10 +1,10 @@
-import type { NodeId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { Network } from "../ports/network.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Network } from "../../lib/ports/network.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RawNode } from "../raft/raw-node.ts";
-import type { Wal } from "../wal/wal.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 import { LogBacklog } from "./log-backlog.ts";
 import { LogRetention, type PeerPosition, type RetentionSpace } from "./log-retention.ts";
 

@@ -1,4 +1,4 @@
-import type { LogStart } from "../ports/log.ts";
+import type { LogStart } from "../../lib/ports/log.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import type { RaftConfig } from "../raft/raft-config.ts";
 import { RawNode } from "../raft/raw-node.ts";

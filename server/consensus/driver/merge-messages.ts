@@ -1,5 +1,5 @@
-import { MessageType, type Message } from "../proto/raft-message.ts";
-import { payloadSize } from "../proto/payload-size.ts";
+import { MessageType, type Message } from "../../lib/proto/raft-message.ts";
+import { payloadSize } from "../../lib/proto/payload-size.ts";
 
 /** Appends are merged up to this many bytes of entries. Above that, the overhead of another message is negligible. */
 const MAX_MERGED_BYTES = 64 * 1024;

@@ -1,4 +1,4 @@
-import type { Clock } from "../ports/clock.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
 
 /** A gap of more than this many ticks between two checks counts as a process pause, as in etcd's isActive. */
 const PAUSE_THRESHOLD_TICKS = 3;

@@ -1,6 +1,6 @@
-import type { Index } from "../base/ids.ts";
-import type { RecoveredLog } from "../ports/log.ts";
-import type { ConfState, Entry } from "../proto/raft-message.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { RecoveredLog } from "../../lib/ports/log.ts";
+import type { ConfState, Entry } from "../../lib/proto/raft-message.ts";
 import { MemoryStorage } from "../raft/memory-storage.ts";
 import type { Storage } from "../raft/storage.ts";
 import type { LogBacklog } from "./log-backlog.ts";

@@ -1,9 +1,9 @@
-import { DomainError, type Fault } from "../base/domain-error.ts";
-import { goDurationText } from "../base/go-duration.ts";
-import type { Index } from "../base/ids.ts";
-import type { Redirection } from "../base/redirection.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
+import { DomainError, type Fault } from "../../lib/base/domain-error.ts";
+import { goDurationText } from "../../lib/base/go-duration.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Redirection } from "../../lib/base/redirection.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { ConsensusStats } from "./consensus-stats.ts";
 
 /** The interval at which an unanswered ReadIndex request is repeated with a new ID (etcd's readIndexRetryTime). */

@@ -1,20 +1,20 @@
-import { Fifo } from "../base/fifo.ts";
-import { NO_NODE, type Index, type NodeId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { LogClient } from "../ports/log.ts";
-import type { Network } from "../ports/network.ts";
-import { EntryType, MessageType, type HardState, type Message, type Snapshot } from "../proto/raft-message.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import { NO_NODE, type Index, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
+import type { LogClient } from "../../lib/ports/log.ts";
+import type { Network } from "../../lib/ports/network.ts";
+import { EntryType, MessageType, type HardState, type Message, type Snapshot } from "../../lib/proto/raft-message.ts";
 import type { MemoryStorage } from "../raft/memory-storage.ts";
 import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "../raft/local-target.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { Ready } from "../raft/ready.ts";
-import type { Wal } from "../wal/wal.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 import { DeferredCommit } from "./deferred-commit.ts";
 import type { HeartbeatMonitor } from "./heartbeat-monitor.ts";
 import type { Leadership } from "./leadership.ts";
 import { mergeMessages } from "./merge-messages.ts";
 import type { DiskStallDetector } from "./disk-stall-detector.ts";
-import type { IoLatency } from "../base/io-latency.ts";
+import type { IoLatency } from "../../lib/base/io-latency.ts";
 
 /** The maximum number of proposal batches that are submitted in one event-loop iteration. */
 const MAX_BATCHES_PER_ITERATION = 4;
@@ -138,7 +138,7 @@ export class ReadyLoop {
 
   /**
    * Checks whether a proposal would enter the leader's log now, or be sent to the leader immediately. If not, the
-   * proposal stays queued in `replica/proposals`, which enforces its deadline.
+   * proposal stays queued in `tasks/proposals`, which enforces its deadline.
    */
   canPropose(): boolean {
     const { selfId, raft, network } = this.#options;

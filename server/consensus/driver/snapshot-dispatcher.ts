@@ -1,8 +1,8 @@
-import type { NodeId } from "../base/ids.ts";
-import { formatTermHistory } from "../base/term-history.ts";
-import type { SnapshotClient } from "../ports/log.ts";
-import type { Network } from "../ports/network.ts";
-import type { Message } from "../proto/raft-message.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { formatTermHistory } from "../../lib/base/term-history.ts";
+import type { SnapshotClient } from "../../lib/ports/log.ts";
+import type { Network } from "../../lib/ports/network.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { LogRetention } from "./log-retention.ts";
 

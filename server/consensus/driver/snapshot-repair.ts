@@ -1,7 +1,7 @@
-import { equalBytes } from "../base/bytes.ts";
-import { NO_NODE, type NodeId } from "../base/ids.ts";
-import type { LogClient } from "../ports/log.ts";
-import { MessageType, type Message, type Snapshot } from "../proto/raft-message.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { NO_NODE, type NodeId } from "../../lib/base/ids.ts";
+import type { LogClient } from "../../lib/ports/log.ts";
+import { MessageType, type Message, type Snapshot } from "../../lib/proto/raft-message.ts";
 import { makeMessage } from "../raft/make-message.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 

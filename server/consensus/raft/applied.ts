@@ -1,7 +1,7 @@
-import type { Index } from "../base/ids.ts";
-import type { Entry, Snapshot } from "../proto/raft-message.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Entry, Snapshot } from "../../lib/proto/raft-message.ts";
 import { leaveJointEntry } from "./conf-change.ts";
-import { payloadSize } from "../proto/payload-size.ts";
+import { payloadSize } from "../../lib/proto/payload-size.ts";
 import { entriesSize } from "./limit-entries.ts";
 import { reduceUncommittedSize } from "./leader-log.ts";
 import { propose } from "./proposal.ts";

@@ -1,4 +1,4 @@
-import type { Index } from "../base/ids.ts";
+import type { Index } from "../../lib/base/ids.ts";
 
 /**
  * Tracks which committed entries have been delivered to the application and which have been applied. Delivery pauses

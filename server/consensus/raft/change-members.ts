@@ -1,5 +1,5 @@
-import { assert } from "../base/assert.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import { assert } from "../../lib/base/assert.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 import { asConfChangeV2, isLeaveJoint, jointTransitionOf } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import { simpleChange, enterJoint, leaveJoint } from "./conf-changer.ts";

@@ -3,9 +3,9 @@ import {
   decodeConfChangeV2,
   encodeConfChange,
   encodeConfChangeV2,
-} from "../proto/raft-codec-confchange.ts";
-import { ConfChangeTransition, EntryType } from "../proto/raft-message.ts";
-import type { ConfChange, ConfChangeV2, Entry } from "../proto/raft-message.ts";
+} from "../../lib/proto/raft-codec-confchange.ts";
+import { ConfChangeTransition, EntryType } from "../../lib/proto/raft-message.ts";
+import type { ConfChange, ConfChangeV2, Entry } from "../../lib/proto/raft-message.ts";
 
 /** A membership change in either of etcd's encodings. */
 export type AnyConfChange = ConfChange | ConfChangeV2;

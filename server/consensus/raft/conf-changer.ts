@@ -1,7 +1,7 @@
-import type { Index, NodeId } from "../base/ids.ts";
-import { must, unreachable } from "../base/assert.ts";
-import { ConfChangeType } from "../proto/raft-message.ts";
-import type { ConfChangeSingle } from "../proto/raft-message.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import { must, unreachable } from "../../lib/base/assert.ts";
+import { ConfChangeType } from "../../lib/proto/raft-message.ts";
+import type { ConfChangeSingle } from "../../lib/proto/raft-message.ts";
 import { isJoint } from "./configuration.ts";
 import type { Configuration } from "./configuration.ts";
 import { checkConfiguration } from "./conf-invariants.ts";

@@ -1,5 +1,5 @@
-import { assert } from "../base/assert.ts";
-import type { NodeId } from "../base/ids.ts";
+import { assert } from "../../lib/base/assert.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 import { isJoint } from "./configuration.ts";
 import type { Configuration } from "./configuration.ts";
 import type { Progress } from "./progress.ts";

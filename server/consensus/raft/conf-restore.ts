@@ -1,7 +1,7 @@
-import { assert } from "../base/assert.ts";
-import { ConfChangeType } from "../proto/raft-message.ts";
-import type { ConfChangeSingle, ConfState } from "../proto/raft-message.ts";
-import type { NodeId } from "../base/ids.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { ConfChangeType } from "../../lib/proto/raft-message.ts";
+import type { ConfChangeSingle, ConfState } from "../../lib/proto/raft-message.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 import { simpleChange, enterJoint } from "./conf-changer.ts";
 import type { ChangeResult, Members, NewMemberOptions } from "./conf-changer.ts";
 import { emptyConfiguration } from "./configuration.ts";

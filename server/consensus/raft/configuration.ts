@@ -1,5 +1,5 @@
-import type { NodeId } from "../base/ids.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 import type { JointConfig } from "./quorum-joint.ts";
 import { sortedIds } from "./sorted-ids.ts";
 

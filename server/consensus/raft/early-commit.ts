@@ -1,7 +1,7 @@
-import { must } from "../base/assert.ts";
-import type { Index, NodeId } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
-import type { Entry, Message } from "../proto/raft-message.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
+import type { Entry, Message } from "../../lib/proto/raft-message.ts";
 import { isJoint } from "./configuration.ts";
 import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";

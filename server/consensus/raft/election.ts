@@ -1,7 +1,7 @@
-import { equalBytes } from "../base/bytes.ts";
-import { NO_NODE } from "../base/ids.ts";
-import { EntryType, MessageType } from "../proto/raft-message.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import { EntryType, MessageType } from "../../lib/proto/raft-message.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";
 import { becomeCandidate, becomePreCandidate } from "./roles.ts";

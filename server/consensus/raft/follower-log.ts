@@ -1,9 +1,9 @@
-import { NO_NODE } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
-import type { Message, Snapshot } from "../proto/raft-message.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
+import type { Message, Snapshot } from "../../lib/proto/raft-message.ts";
 import { restoreMembers } from "./conf-restore.ts";
 import { areConfStatesEquivalent } from "./configuration.ts";
-import { assert } from "../base/assert.ts";
+import { assert } from "../../lib/base/assert.ts";
 import type { EntryId, Log } from "./log.ts";
 import { LostEntriesError } from "./lost-entries-error.ts";
 import { LogDivergedError } from "./log-diverged-error.ts";

@@ -1,6 +1,6 @@
-import { NO_NODE } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { commitAnnounced, handleAnnouncement } from "./early-commit.ts";
 import { campaign } from "./election.ts";
 import { handleAppend, handleHeartbeat, handleSnapshot } from "./follower-log.ts";

@@ -1,4 +1,4 @@
-import type { Message, MessageType } from "../proto/raft-message.ts";
+import type { Message, MessageType } from "../../lib/proto/raft-message.ts";
 import type { RaftState } from "./raft-state.ts";
 
 /** Handles messages of one type. */

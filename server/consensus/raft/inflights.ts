@@ -1,5 +1,5 @@
-import type { Index } from "../base/ids.ts";
-import { assert, must } from "../base/assert.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import { assert, must } from "../../lib/base/assert.ts";
 
 const INITIAL_CAPACITY = 8;
 

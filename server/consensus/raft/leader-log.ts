@@ -1,6 +1,6 @@
-import { EntryType, MessageType } from "../proto/raft-message.ts";
-import type { Entry } from "../proto/raft-message.ts";
-import { payloadSize } from "../proto/payload-size.ts";
+import { EntryType, MessageType } from "../../lib/proto/raft-message.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
+import { payloadSize } from "../../lib/proto/payload-size.ts";
 import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";
 

@@ -1,6 +1,6 @@
-import { NO_NODE, type Index, type Term } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { NO_NODE, type Index, type Term } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { commitByQuorum } from "./leader-log.ts";
 import type { Handlers } from "./handler.ts";
 import type { Progress } from "./progress.ts";

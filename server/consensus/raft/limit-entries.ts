@@ -1,6 +1,6 @@
-import { must } from "../base/assert.ts";
-import { entrySize } from "../proto/raft-codec.ts";
-import type { Entry } from "../proto/raft-message.ts";
+import { must } from "../../lib/base/assert.ts";
+import { entrySize } from "../../lib/proto/raft-codec.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 
 /** Returns the longest prefix whose encoded size is at most `maxSize`, but at least one entry. */
 export function limitEntries(entries: readonly Entry[], maxSize: number): readonly Entry[] {

@@ -1,5 +1,5 @@
-import type { NodeId } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
 
 /** The recipient of messages that request a write of entries, a snapshot or the hard state. */
 export const LOCAL_APPEND_TARGET: NodeId = 0xffff_ffff_ffff_ffffn;

@@ -1,5 +1,5 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import type { Term } from "../base/ids.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
+import type { Term } from "../../lib/base/ids.ts";
 import type { EntryId } from "./log.ts";
 
 /**

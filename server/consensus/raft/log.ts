@@ -1,6 +1,6 @@
-import { assert, must } from "../base/assert.ts";
-import type { Index, Term } from "../base/ids.ts";
-import { EntryType, type Entry, type Snapshot } from "../proto/raft-message.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import { EntryType, type Entry, type Snapshot } from "../../lib/proto/raft-message.ts";
 import { ApplyWindow } from "./apply-window.ts";
 import { entriesSize, limitEntries } from "./limit-entries.ts";
 import type { Storage } from "./storage.ts";

@@ -1,5 +1,5 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import type { Index } from "../base/ids.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
+import type { Index } from "../../lib/base/ids.ts";
 
 /**
  * Thrown when this member's log lacks entries that it has acknowledged to the leader. The member cannot continue: its

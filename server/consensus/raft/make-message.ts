@@ -1,6 +1,6 @@
-import { NO_NODE } from "../base/ids.ts";
-import type { Message, MessageType } from "../proto/raft-message.ts";
-import type { NodeId } from "../base/ids.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Message, MessageType } from "../../lib/proto/raft-message.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 
 /** The fields to set in a message. The others get their zero values. */
 export type MessageFields = { readonly type: MessageType; readonly to: NodeId } & {

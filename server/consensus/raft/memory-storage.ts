@@ -1,7 +1,7 @@
-import { assert, must } from "../base/assert.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { Index, Term } from "../base/ids.ts";
-import type { ConfState, Entry, HardState, Snapshot, SnapshotMetadata } from "../proto/raft-message.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import type { ConfState, Entry, HardState, Snapshot, SnapshotMetadata } from "../../lib/proto/raft-message.ts";
 import { emptyConfiguration, confStateOf } from "./configuration.ts";
 import { limitEntries } from "./limit-entries.ts";
 import { PackedEntries } from "./packed-entries.ts";

@@ -1,8 +1,8 @@
-import { assert } from "../base/assert.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { NodeId } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { makeMessage } from "./make-message.ts";
 import type { MessageFields } from "./make-message.ts";
 import type { RaftState } from "./raft-state.ts";

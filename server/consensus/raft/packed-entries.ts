@@ -1,8 +1,8 @@
-import { must } from "../base/assert.ts";
-import type { Index, Term } from "../base/ids.ts";
-import { toSmallInteger } from "../base/small-integer.ts";
-import { entrySize } from "../proto/raft-codec.ts";
-import { EntryType, type Entry } from "../proto/raft-message.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import { toSmallInteger } from "../../lib/base/small-integer.ts";
+import { entrySize } from "../../lib/proto/raft-codec.ts";
+import { EntryType, type Entry } from "../../lib/proto/raft-message.ts";
 
 const PAGE_ENTRIES = 512;
 const PAGE_BYTES = 64 * 1024;

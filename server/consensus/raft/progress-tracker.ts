@@ -1,5 +1,5 @@
-import type { Index, NodeId } from "../base/ids.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 import type { Members, NewMemberOptions } from "./conf-changer.ts";
 import { confStateOf, emptyConfiguration } from "./configuration.ts";
 import type { Configuration } from "./configuration.ts";

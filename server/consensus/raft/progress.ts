@@ -1,5 +1,5 @@
-import { assert, unreachable } from "../base/assert.ts";
-import type { Index } from "../base/ids.ts";
+import { assert, unreachable } from "../../lib/base/assert.ts";
+import type { Index } from "../../lib/base/ids.ts";
 import type { Inflights } from "./inflights.ts";
 
 /**

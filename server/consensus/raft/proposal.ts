@@ -1,6 +1,6 @@
-import { assert } from "../base/assert.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { Entry } from "../proto/raft-message.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 import { asConfChangeV2, confChangeOfEntry } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import { isJoint } from "./configuration.ts";

@@ -1,4 +1,4 @@
-import type { Index, NodeId } from "../base/ids.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
 import { majorityCommittedIndex, majorityVoteResult } from "./quorum-majority.ts";
 import type { AckedIndex, MajorityConfig, VoteResult } from "./quorum-majority.ts";
 

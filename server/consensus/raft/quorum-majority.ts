@@ -1,5 +1,5 @@
-import type { Index, NodeId } from "../base/ids.ts";
-import { must } from "../base/assert.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import { must } from "../../lib/base/assert.ts";
 
 /** Members that decide by majority. */
 export type MajorityConfig = ReadonlySet<NodeId>;

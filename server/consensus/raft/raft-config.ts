@@ -1,8 +1,8 @@
-import { assert } from "../base/assert.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { Index, NodeId } from "../base/ids.ts";
-import type { Random } from "../base/prng.ts";
-import type { Entry } from "../proto/raft-message.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import type { Random } from "../../lib/base/prng.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 import { isLocalTarget } from "./local-target.ts";
 import type { Storage } from "./storage.ts";
 

@@ -1,6 +1,6 @@
-import { NO_NODE } from "../base/ids.ts";
-import type { Index, NodeId, Term } from "../base/ids.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Index, NodeId, Term } from "../../lib/base/ids.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import type { Members } from "./conf-changer.ts";
 import { Log } from "./log.ts";
 import { ProgressTracker } from "./progress-tracker.ts";

@@ -1,8 +1,8 @@
-import { assert } from "../base/assert.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { Index, NodeId, Term } from "../base/ids.ts";
-import { ConfChangeType, EntryType, MessageType } from "../proto/raft-message.ts";
-import type { ConfState, Entry, HardState, Message } from "../proto/raft-message.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Index, NodeId, Term } from "../../lib/base/ids.ts";
+import { ConfChangeType, EntryType, MessageType } from "../../lib/proto/raft-message.ts";
+import type { ConfState, Entry, HardState, Message } from "../../lib/proto/raft-message.ts";
 import { entryOfConfChange } from "./conf-change.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import { restoreMembers } from "./conf-restore.ts";

@@ -1,7 +1,7 @@
-import { NO_NODE } from "../base/ids.ts";
-import type { Index, NodeId } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { acceptsAnnouncements } from "./early-commit.ts";
 import { send } from "./outbox.ts";
 import type { RaftState } from "./raft-state.ts";

@@ -1,7 +1,7 @@
-import { must } from "../base/assert.ts";
-import { Fifo } from "../base/fifo.ts";
-import type { Index, NodeId } from "../base/ids.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { must } from "../../lib/base/assert.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { jointCommittedIndex, type JointConfig } from "./quorum-joint.ts";
 
 /** The commit index at which the read with this context may be served. */

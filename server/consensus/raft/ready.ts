@@ -1,5 +1,5 @@
-import type { NodeId } from "../base/ids.ts";
-import type { Entry, HardState, Message, Snapshot } from "../proto/raft-message.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { Entry, HardState, Message, Snapshot } from "../../lib/proto/raft-message.ts";
 import type { ReadState } from "./read-queue.ts";
 import type { Role } from "./status.ts";
 

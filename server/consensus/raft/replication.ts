@@ -1,11 +1,11 @@
-import { assert, must } from "../base/assert.ts";
-import type { Index, NodeId } from "../base/ids.ts";
-import { EntryType, MessageType } from "../proto/raft-message.ts";
-import type { Entry } from "../proto/raft-message.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import type { Index, NodeId } from "../../lib/base/ids.ts";
+import { EntryType, MessageType } from "../../lib/proto/raft-message.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 import { leaveJointEntry } from "./conf-change.ts";
 import { isJoint } from "./configuration.ts";
 import { acceptsAnnouncements } from "./early-commit.ts";
-import { payloadSize } from "../proto/payload-size.ts";
+import { payloadSize } from "../../lib/proto/payload-size.ts";
 import { send } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
 import type { RaftState } from "./raft-state.ts";

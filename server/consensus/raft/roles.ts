@@ -1,6 +1,6 @@
-import { assert, must } from "../base/assert.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { NodeId, Term } from "../base/ids.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { NodeId, Term } from "../../lib/base/ids.ts";
 import { appendAsLeader, emptyEntry } from "./leader-log.ts";
 import type { RaftState } from "./raft-state.ts";
 import { ReadQueue } from "./read-queue.ts";

@@ -1,4 +1,4 @@
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 
 /** Returns the IDs in ascending order. Raft sends messages to members in this order, so that runs are reproducible. */
 export function sortedIds(ids: Iterable<NodeId>): NodeId[] {

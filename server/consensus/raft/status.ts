@@ -1,4 +1,4 @@
-import type { Index, NodeId, Term } from "../base/ids.ts";
+import type { Index, NodeId, Term } from "../../lib/base/ids.ts";
 import type { Configuration } from "./configuration.ts";
 import type { Progress, ProgressState } from "./progress.ts";
 

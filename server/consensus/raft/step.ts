@@ -1,7 +1,7 @@
-import { NO_NODE } from "../base/ids.ts";
-import { unreachable } from "../base/assert.ts";
-import { MessageType } from "../proto/raft-message.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import { unreachable } from "../../lib/base/assert.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { entriesApplied, snapshotApplied } from "./applied.ts";
 import { stepCandidate } from "./candidate.ts";
 import { recordSync } from "./early-commit.ts";

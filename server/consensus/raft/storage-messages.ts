@@ -1,5 +1,5 @@
-import type { Entry, Message } from "../proto/raft-message.ts";
-import { MessageType } from "../proto/raft-message.ts";
+import type { Entry, Message } from "../../lib/proto/raft-message.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
 import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "./local-target.ts";
 import { makeMessage } from "./make-message.ts";
 import type { RaftState } from "./raft-state.ts";

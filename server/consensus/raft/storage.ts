@@ -1,5 +1,5 @@
-import type { Index, Term } from "../base/ids.ts";
-import type { ConfState, Entry, HardState, Snapshot } from "../proto/raft-message.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import type { ConfState, Entry, HardState, Snapshot } from "../../lib/proto/raft-message.ts";
 
 /**
  * Raft's read access to the persisted log and state. Raft never writes to it: the code that handles a Ready does. All

@@ -1,6 +1,6 @@
-import { assert } from "../base/assert.ts";
-import { NO_NODE } from "../base/ids.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 import { changeMembers } from "./change-members.ts";
 import type { AnyConfChange } from "./conf-change.ts";
 import type { Members } from "./conf-changer.ts";

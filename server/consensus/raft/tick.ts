@@ -1,5 +1,5 @@
-import { NO_NODE } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
 import { leaveJointIfDue } from "./applied.ts";
 import { isPromotable } from "./election.ts";
 import { makeMessage } from "./make-message.ts";

@@ -1,6 +1,6 @@
-import { NO_NODE } from "../base/ids.ts";
-import type { NodeId } from "../base/ids.ts";
-import { MessageType } from "../proto/raft-message.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { MessageType } from "../../lib/proto/raft-message.ts";
 import { send } from "./outbox.ts";
 import type { Progress } from "./progress.ts";
 import type { RaftState } from "./raft-state.ts";

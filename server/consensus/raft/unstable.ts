@@ -1,6 +1,6 @@
-import { assert, must } from "../base/assert.ts";
-import type { Index, Term } from "../base/ids.ts";
-import type { Entry, Snapshot } from "../proto/raft-message.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import type { Entry, Snapshot } from "../../lib/proto/raft-message.ts";
 
 /**
  * The tail of the log that storage may not hold yet: new entries and a received snapshot. They stay here until their

@@ -1,7 +1,7 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { Clock } from "../ports/clock.ts";
-import { PeerCallError } from "../ports/peer-call-error.ts";
-import { Semaphore } from "../scheduling/semaphore.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { PeerCallError } from "../../lib/ports/peer-call-error.ts";
+import { Semaphore } from "../../lib/scheduling/semaphore.ts";
 
 /** The maximum number of concurrent calls, and therefore of connections, to one peer URL. */
 export const MAX_CALLS = 32;

@@ -1,11 +1,11 @@
-import type { Clock, Timer } from "../ports/clock.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
 
 /** The initial delay from the start of a failed attempt to the next attempt. It doubles after each further failure. */
 const FIRST_WAIT_MS = 100;
 const MAX_WAIT_MS = 1000;
 /**
  * The maximum delay if the peer's port is closed. Dialing a closed port is cheap, and a peer that starts with an empty
- * disk must be contacted by its cluster soon after it opens the port (see `main/listeners/early-peers`).
+ * disk must be contacted by its cluster soon after it opens the port (see `listeners/early-peers`).
  */
 const MAX_REFUSED_WAIT_MS = 200;
 

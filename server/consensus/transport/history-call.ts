@@ -1,7 +1,7 @@
-import { type ClusterId, hexId, parseHexId } from "../base/ids.ts";
-import { formatTermHistory, parseTermHistory } from "../base/term-history.ts";
-import type { LogHistory } from "../ports/log-comparison.ts";
-import { PeerCallError } from "../ports/peer-call-error.ts";
+import { type ClusterId, hexId, parseHexId } from "../../lib/base/ids.ts";
+import { formatTermHistory, parseTermHistory } from "../../lib/base/term-history.ts";
+import type { LogHistory } from "../../lib/ports/log-comparison.ts";
+import { PeerCallError } from "../../lib/ports/peer-call-error.ts";
 import { requireMethod, sendBody, type Exchange } from "./http-exchange.ts";
 import { getHeader } from "./network-identity.ts";
 import type { PeerClient, PeerResponse } from "./peer-client.ts";

@@ -1,8 +1,8 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { LeaseId } from "../base/ids.ts";
-import { MAX_BATCH_RENEWALS, type BatchedRenewal, type LeaseTimeToLive } from "../ports/network.ts";
-import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from "../proto/gen/lease_pb.js";
-import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "../proto/gen/rpc_pb.js";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import { MAX_BATCH_RENEWALS, type BatchedRenewal, type LeaseTimeToLive } from "../../lib/ports/network.ts";
+import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from "../../lib/proto/gen/lease_pb.js";
+import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from "../../lib/proto/gen/rpc_pb.js";
 
 /** Encodes and decodes the lease requests that a member forwards to the leader, and their responses. */
 

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type NodeId, parseHexId } from "../base/ids.ts";
+import { hexId, type NodeId, parseHexId } from "../../lib/base/ids.ts";
 import { getHeader } from "./network-identity.ts";
 
 /**

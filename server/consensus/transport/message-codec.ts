@@ -1,11 +1,18 @@
-import { assert } from "../base/assert.ts";
-import { concatBytes } from "../base/bytes.ts";
-import { NO_NODE, type Index, type NodeId, type Term } from "../base/ids.ts";
-import { Slab } from "../base/slab.ts";
-import { decodeEntry, decodeMessage, entrySize, messageSize, writeEntry, writeMessage } from "../proto/raft-codec.ts";
-import { type Entry, type Message, MessageType } from "../proto/raft-message.ts";
-import { WireError } from "../proto/wire-error.ts";
-import { WireWriter } from "../proto/wire.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
+import { NO_NODE, type Index, type NodeId, type Term } from "../../lib/base/ids.ts";
+import { Slab } from "../../lib/base/slab.ts";
+import {
+  decodeEntry,
+  decodeMessage,
+  entrySize,
+  messageSize,
+  writeEntry,
+  writeMessage,
+} from "../../lib/proto/raft-codec.ts";
+import { type Entry, type Message, MessageType } from "../../lib/proto/raft-message.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
+import { WireWriter } from "../../lib/proto/wire.ts";
 import { makeMessage } from "../raft/make-message.ts";
 
 /**

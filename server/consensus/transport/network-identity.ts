@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type ClusterId, type NodeId } from "../base/ids.ts";
-import { isOlderVersion, parsePeerVersion } from "../base/minor-version.ts";
-import { isKvorumOnlyMessage } from "../proto/kvorum-only.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { hexId, type ClusterId, type NodeId } from "../../lib/base/ids.ts";
+import { isOlderVersion, parsePeerVersion } from "../../lib/base/minor-version.ts";
+import { isKvorumOnlyMessage } from "../../lib/proto/kvorum-only.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 
 /** The oldest cluster version that etcd 3.6 supports. */
 const MIN_CLUSTER_VERSION = "3.0.0";

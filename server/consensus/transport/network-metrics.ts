@@ -1,6 +1,6 @@
-import { doublingBounds } from "../base/distribution.ts";
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { Metrics } from "../ports/metrics.ts";
+import { doublingBounds } from "../../lib/base/distribution.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
 import { PeerSeries, type LabelsOf } from "./peer-series.ts";
 
 const SNAPSHOT_BOUNDS_S = doublingBounds(0.1, 10);

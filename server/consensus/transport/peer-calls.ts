@@ -1,11 +1,11 @@
-import { plainBytes } from "../base/bytes.ts";
-import { crc32c } from "../base/crc32c.ts";
-import { DomainError } from "../base/domain-error.ts";
-import { type ClusterId, hexId, parseHexId } from "../base/ids.ts";
-import { decodeUtf8 } from "../base/utf8-text.ts";
-import type { Clock } from "../ports/clock.ts";
-import { PeerCallError } from "../ports/peer-call-error.ts";
-import type { EntryOutcome, PeerCalls, RecordRevision } from "../ports/network.ts";
+import { plainBytes } from "../../lib/base/bytes.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { type ClusterId, hexId, parseHexId } from "../../lib/base/ids.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { PeerCallError } from "../../lib/ports/peer-call-error.ts";
+import type { EntryOutcome, PeerCalls, RecordRevision } from "../../lib/ports/network.ts";
 import {
   decodeRenewBatchResponse,
   decodeRenewResponse,

@@ -1,4 +1,4 @@
-import { DomainError, type Fault } from "../base/domain-error.ts";
+import { DomainError, type Fault } from "../../lib/base/domain-error.ts";
 
 /**
  * The error messages in responses on the peer port. They are etcd's, because members recognize errors by their text.

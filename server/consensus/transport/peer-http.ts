@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerOptions, ServerResponse } from "node:http";
-import { crc32c } from "../base/crc32c.ts";
-import { DomainError } from "../base/domain-error.ts";
-import { hexId } from "../base/ids.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { hexId } from "../../lib/base/ids.ts";
 import { HISTORY_PATH, serveHistory } from "./history-call.ts";
 import { requireMethod, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import { readMessage } from "./read-message.ts";
@@ -24,7 +24,7 @@ import {
   RECORD_PREFIX,
   RENEWALS_PATH,
 } from "./peer-paths.ts";
-import type { PeerCaller } from "../ports/peer-handlers.ts";
+import type { PeerCaller } from "../../lib/ports/peer-handlers.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { PEER_IDLE_MS } from "./peer-client.ts";
 import { RaftHttp } from "./raft-http.ts";

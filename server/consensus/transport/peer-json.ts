@@ -1,5 +1,5 @@
-import { goJsonString, parseIdJson } from "../base/id-json.ts";
-import type { PeerHashKv, PeerVersion, RemoteMember } from "../ports/network.ts";
+import { goJsonString, parseIdJson } from "../../lib/base/id-json.ts";
+import type { PeerHashKv, PeerVersion, RemoteMember } from "../../lib/ports/network.ts";
 
 /**
  * Encodes and decodes the JSON of the peer port. It matches what Go's encoding/json produces for etcd's types, with IDs

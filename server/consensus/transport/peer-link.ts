@@ -1,4 +1,4 @@
-import type { Clock } from "../ports/clock.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
 import type { LivePeers } from "./live-peers.ts";
 
 /** How long a stream that the peer has opened proves that it is alive. A dead peer's stream can stay open for minutes. */

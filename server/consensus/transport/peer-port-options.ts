@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { PeerHandlers } from "../ports/peer-handlers.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { PeerHandlers } from "../../lib/ports/peer-handlers.ts";
 import type { PeerNetwork } from "./peer-network.ts";
 
 /** The dependencies of the handlers on the peer port. */

@@ -1,6 +1,6 @@
-import { Distribution } from "../base/distribution.ts";
-import type { NodeId } from "../base/ids.ts";
-import type { LabeledValue, Metrics } from "../ports/metrics.ts";
+import { Distribution } from "../../lib/base/distribution.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { LabeledValue, Metrics } from "../../lib/ports/metrics.ts";
 
 const PREFIX = "etcd_network_";
 

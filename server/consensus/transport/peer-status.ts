@@ -1,6 +1,6 @@
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 
 /** The maximum number of distinct failure reasons that are logged while a peer is unreachable. */

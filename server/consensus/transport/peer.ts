@@ -1,10 +1,10 @@
 import type { ServerResponse } from "node:http";
-import { hexId, type Index, type NodeId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { PeerAddress, SnapshotBody } from "../ports/network.ts";
-import type { PeerEvents } from "../ports/peer-handlers.ts";
-import { MessageType, type Message } from "../proto/raft-message.ts";
+import { hexId, type Index, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { PeerAddress, SnapshotBody } from "../../lib/ports/network.ts";
+import type { PeerEvents } from "../../lib/ports/peer-handlers.ts";
+import { MessageType, type Message } from "../../lib/proto/raft-message.ts";
 import { DialBackoff } from "./dial-backoff.ts";
 import { parseLivePeers, type LivePeers } from "./live-peers.ts";
 import { isLinkHeartbeat, type EncodedEntries } from "./message-codec.ts";

@@ -1,8 +1,8 @@
-import { Fifo } from "../base/fifo.ts";
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { PeerEvents } from "../ports/peer-handlers.ts";
-import { encodeMessage } from "../proto/raft-codec.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { PeerEvents } from "../../lib/ports/peer-handlers.ts";
+import { encodeMessage } from "../../lib/proto/raft-codec.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { getHeader, messageHeaders, type NetworkIdentity } from "./network-identity.ts";
 import type { PeerResponse, PeerClient } from "./peer-client.ts";
 import type { PeerDataCheck } from "./safeguards/peer-data-check.ts";

@@ -1,6 +1,6 @@
 import dns from "node:dns";
 import { isIP, type LookupFunction, type Socket } from "node:net";
-import type { Clock } from "../ports/clock.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
 
 /** How long a learned address takes precedence over DNS. Kubernetes' DNS caches an answer for half of this time. */
 export const MAX_ADDRESS_AGE_MS = 60_000;

@@ -1,6 +1,6 @@
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerClient } from "./peer-client.ts";
 import type { UrlPicker } from "./url-picker.ts";

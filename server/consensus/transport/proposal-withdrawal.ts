@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../ports/clock.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
 
 /**
  * A peer counts as unresponsive once it has sent nothing for this long after a proposal. The time is longer than a

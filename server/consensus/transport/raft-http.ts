@@ -1,9 +1,9 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type NodeId, parseHexId } from "../base/ids.ts";
-import type { DataMismatch } from "../ports/peer-handlers.ts";
-import { decodeMessage } from "../proto/raft-codec.ts";
-import type { Message } from "../proto/raft-message.ts";
-import { WireError } from "../proto/wire-error.ts";
+import { hexId, type NodeId, parseHexId } from "../../lib/base/ids.ts";
+import type { DataMismatch } from "../../lib/ports/peer-handlers.ts";
+import { decodeMessage } from "../../lib/proto/raft-codec.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
 import { requireMethod, sendBody, sendError, type Exchange } from "./http-exchange.ts";
 import { readMessage } from "./read-message.ts";
 import { getHeader, senderUrls, validatePeerHeaders } from "./network-identity.ts";

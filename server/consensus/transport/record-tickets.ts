@@ -1,6 +1,6 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 import { getHeader } from "./network-identity.ts";
 
 /** Holds the sender's ticket in a stream request, and the tickets that it has received in a request for a record. */

@@ -1,8 +1,8 @@
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { PeerEvents } from "../ports/peer-handlers.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { SnapshotBody } from "../ports/network.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { PeerEvents } from "../../lib/ports/peer-handlers.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { SnapshotBody } from "../../lib/ports/network.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import type { NetworkMetrics } from "./network-metrics.ts";
 import type { PeerStatus } from "./peer-status.ts";
 import { describeRejection, isRemovalReport } from "./pipeline.ts";

@@ -1,8 +1,8 @@
-import { messageOf } from "../base/message-of.ts";
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import { decodeMessage } from "../proto/raft-codec.ts";
-import { MessageType, type Message } from "../proto/raft-message.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { decodeMessage } from "../../lib/proto/raft-codec.ts";
+import { MessageType, type Message } from "../../lib/proto/raft-message.ts";
 import { sendError, type Exchange } from "./http-exchange.ts";
 import type { PeerPortOptions } from "./peer-port-options.ts";
 import { snapshotProgress } from "./snapshot-progress.ts";

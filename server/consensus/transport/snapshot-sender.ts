@@ -1,7 +1,7 @@
 import type { ClientRequest } from "node:http";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { SnapshotBody } from "../ports/network.ts";
-import type { Message } from "../proto/raft-message.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
+import type { SnapshotBody } from "../../lib/ports/network.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { encodeMessageFrame } from "./message-codec.ts";
 import { messageHeaders, type NetworkIdentity } from "./network-identity.ts";
 import { awaitResponse, type PeerResponse, type PeerClient } from "./peer-client.ts";

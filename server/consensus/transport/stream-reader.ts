@@ -1,9 +1,9 @@
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:http";
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { DataMismatch, PeerEvents } from "../ports/peer-handlers.ts";
-import type { Message } from "../proto/raft-message.ts";
-import { WireError } from "../proto/wire-error.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
+import type { DataMismatch, PeerEvents } from "../../lib/ports/peer-handlers.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
 import type { DialBackoff } from "./dial-backoff.ts";
 import { MessageDecoder, MsgAppDecoder } from "./message-codec.ts";
 import { EARLY_COMMIT_HEADER, getHeader, raftHeaders, type NetworkIdentity } from "./network-identity.ts";

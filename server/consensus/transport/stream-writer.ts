@@ -1,9 +1,9 @@
 import type { ServerResponse } from "node:http";
-import { must } from "../base/assert.ts";
-import type { Index } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import { isKvorumOnlyMessage } from "../proto/kvorum-only.ts";
-import type { Message } from "../proto/raft-message.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { isKvorumOnlyMessage } from "../../lib/proto/kvorum-only.ts";
+import type { Message } from "../../lib/proto/raft-message.ts";
 import { writeChunk, type Chunk } from "./body-chunk.ts";
 import { abortConnection } from "./abort-connection.ts";
 import {

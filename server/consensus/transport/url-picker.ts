@@ -1,4 +1,4 @@
-import { must } from "../base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 
 /** Picks one of a peer's URLs. It keeps using that URL until it fails, and then moves to the next. */
 export class UrlPicker {

@@ -3,12 +3,12 @@ import { Worker, type WorkerOptions } from "node:worker_threads";
 
 /** The source of each worker thread. The build bundles each one into a single file of that name, beside the executables. */
 export const WORKERS = {
-  "decode-policy-worker": "server/main/policy/decode-policy-worker",
+  "decode-policy-worker": "server/process/policy-file/decode-policy-worker",
   "hash-thread-worker": "server/cli/etcdutl/hash-thread-worker",
-  "io-thread-worker": "server/main/io-threads/io-thread-worker",
-  "json-thread-worker": "server/gateway/json-thread-worker",
-  "password-hasher-worker": "server/host/credentials/password-hasher-worker",
-  "read-thread-worker": "server/host/store/read-thread-worker",
+  "io-thread-worker": "server/process/io-threads/io-thread-worker",
+  "json-thread-worker": "server/api/gateway/json-thread-worker",
+  "password-hasher-worker": "server/security/credentials/password-hasher-worker",
+  "read-thread-worker": "server/storage/store/read-thread-worker",
 } as const;
 
 type WorkerName = keyof typeof WORKERS;
@@ -22,7 +22,7 @@ const bundles = new Map<WorkerName, Buffer>();
 export function startWorker(name: WorkerName, options?: WorkerOptions): Worker {
   leaveRemovedDirectory();
   const limited = { ...options, resourceLimits: { codeRangeSizeMb: CODE_RANGE_MIB, ...options?.resourceLimits } };
-  if (!IS_BUILT) return new Worker(new URL(`../../${WORKERS[name]}.ts`, import.meta.url), limited);
+  if (!IS_BUILT) return new Worker(new URL(`../../../${WORKERS[name]}.ts`, import.meta.url), limited);
   return new Worker((bundles.get(name) ?? readBundle(name)).toString(), { ...limited, eval: true });
 }
 

@@ -1,4 +1,4 @@
-import { machineMemoryBytes } from "../machine-memory.ts";
+import { machineMemoryBytes } from "../system/machine-memory.ts";
 
 const PERCENTAGE_FLAG = "--max-old-space-size-percentage=";
 /** The script and its arguments, before `kvorum etcd` removes its command's name. */

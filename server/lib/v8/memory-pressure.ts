@@ -1,5 +1,5 @@
-import { after } from "../../timers/after.ts";
-import { mallocTrim, MAX_TRIMMED_BYTES } from "../malloc-trim.ts";
+import { after } from "../timers/after.ts";
+import { mallocTrim, MAX_TRIMMED_BYTES } from "./malloc-trim.ts";
 import { anonymousBytes } from "./anonymous-memory.ts";
 
 const MIB = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { getHeapStatistics } from "node:v8";
-import { mallocTrim, MAX_TRIMMED_BYTES } from "../malloc-trim.ts";
+import { mallocTrim, MAX_TRIMMED_BYTES } from "./malloc-trim.ts";
 import { anonymousBytes } from "./anonymous-memory.ts";
 import { tryStartCollection } from "./major-collection.ts";
 

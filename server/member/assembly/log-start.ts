@@ -1,5 +1,5 @@
 import type { Recovered } from "../data-dir/recovered.ts";
-import type { LogStart } from "../ports/log.ts";
+import type { LogStart } from "../../lib/ports/log.ts";
 import { requestTimeoutMs, type NodeConfig } from "./node-options.ts";
 
 /** Returns the settings and the recovered state with which the Raft log starts. */

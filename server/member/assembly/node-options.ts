@@ -1,16 +1,16 @@
-import type { Compatibility } from "../base/compatibility.ts";
-import type { ClusterId, Revision } from "../base/ids.ts";
-import type { LogComponents } from "../consensus/consensus.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Log, LogSettings, LogStart } from "../ports/log.ts";
-import type { FlushLimits } from "../replica/store/flush-limits.ts";
-import type { PeerCalls } from "../ports/network.ts";
-import type { AutoCompaction } from "../replica/store/auto-compactor.ts";
+import type { Compatibility } from "../../lib/base/compatibility.ts";
+import type { ClusterId, Revision } from "../../lib/base/ids.ts";
+import type { LogComponents } from "../../consensus/driver/consensus.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Log, LogSettings, LogStart } from "../../lib/ports/log.ts";
+import type { FlushLimits } from "../tasks/store/flush-limits.ts";
+import type { PeerCalls } from "../../lib/ports/network.ts";
+import type { AutoCompaction } from "../tasks/store/auto-compactor.ts";
 import type { MemberIdentity } from "../data-dir/bootstrap/bootstrap.ts";
-import type { NodeStats } from "../replica/node-stats.ts";
+import type { NodeStats } from "../tasks/node-stats.ts";
 import type { RecoverOptions } from "../data-dir/recovered.ts";
-import type { KnownDamage } from "../ports/known-damage.ts";
-import type { VersionMonitorOptions } from "../replica/members/version-monitor.ts";
+import type { KnownDamage } from "../../lib/ports/known-damage.ts";
+import type { VersionMonitorOptions } from "../tasks/members/version-monitor.ts";
 
 /** etcd's DefaultQuotaBytes, for a quota of 0. */
 export const DEFAULT_QUOTA_BYTES = 2 * 1024 * 1024 * 1024;

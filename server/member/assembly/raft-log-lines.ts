@@ -1,7 +1,7 @@
-import type { ConfOutcome } from "../apply/outcome.ts";
-import { hexId, NO_NODE, type NodeId, type Term } from "../base/ids.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import type { ConfOutcome } from "../../state/apply/outcome.ts";
+import { hexId, NO_NODE, type NodeId, type Term } from "../../lib/base/ids.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 
 interface LeaderChange {
   readonly leader: NodeId;

@@ -1,8 +1,8 @@
-import type { NodeId } from "../base/ids.ts";
-import type { RemovalListener } from "../ports/log.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { RemovalListener } from "../../lib/ports/log.ts";
 import type { Replica } from "../data-dir/replica.ts";
-import { DivergedHistoryError } from "../replica/integrity/diverged-history-error.ts";
-import { LostDiskError } from "../replica/integrity/lost-disk-error.ts";
+import { DivergedHistoryError } from "../tasks/integrity/diverged-history-error.ts";
+import { LostDiskError } from "../tasks/integrity/lost-disk-error.ts";
 import type { RemovalMarker } from "../data-dir/safeguards/removal-marker.ts";
 
 export interface RemovalHandlerOptions {

@@ -1,13 +1,13 @@
-import { IdGenerator } from "../base/id-generator.ts";
-import { LeaderConfirmation } from "../consensus/leader-confirmation.ts";
-import { Leadership } from "../consensus/leadership.ts";
-import { PauseDetector } from "../consensus/pause-detector.ts";
-import { Logins, type LoginsOptions } from "../replica/logins.ts";
-import type { Log } from "../ports/log.ts";
+import { IdGenerator } from "../../lib/base/id-generator.ts";
+import { LeaderConfirmation } from "../../consensus/driver/leader-confirmation.ts";
+import { Leadership } from "../../consensus/driver/leadership.ts";
+import { PauseDetector } from "../../consensus/driver/pause-detector.ts";
+import { Logins, type LoginsOptions } from "../tasks/logins.ts";
+import type { Log } from "../../lib/ports/log.ts";
 import { requestTimeoutMs, type NodeConfig, type NodeDependencies } from "./node-options.ts";
-import type { Outcome } from "../apply/outcome.ts";
-import { Proposals } from "../replica/proposals.ts";
-import { ReadBarrier } from "../consensus/read-barrier.ts";
+import type { Outcome } from "../../state/apply/outcome.ts";
+import { Proposals } from "../tasks/proposals.ts";
+import { ReadBarrier } from "../../consensus/driver/read-barrier.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 import type { StateComponents } from "./state-components.ts";
 

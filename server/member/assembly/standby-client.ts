@@ -1,6 +1,6 @@
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
-import type { StandbyClient } from "../ports/log.ts";
+import type { StandbyClient } from "../../lib/ports/log.ts";
 
 /** Creates the callbacks with which the log protects a standby and its cluster. */
 export function standbyClient({ selfId, replica, hasHadStandby, divergence }: Recovered): StandbyClient {

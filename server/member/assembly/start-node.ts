@@ -1,9 +1,9 @@
-import { ALL_BUCKETS } from "../backend/buckets.ts";
-import type { StateMachineOptions } from "../apply/state-machine.ts";
+import { ALL_BUCKETS } from "../../storage/backend/buckets.ts";
+import type { StateMachineOptions } from "../../state/apply/state-machine.ts";
 import { Node } from "./node.ts";
 import { DEFAULT_QUOTA_BYTES, type NodeConfig, type NodeDependencies } from "./node-options.ts";
-import { DiskError } from "../ports/disk-error.ts";
-import { NodeStats } from "../replica/node-stats.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import { NodeStats } from "../tasks/node-stats.ts";
 import { recover } from "../data-dir/recover.ts";
 import type { Recovered } from "../data-dir/recovered.ts";
 

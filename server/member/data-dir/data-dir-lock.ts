@@ -1,4 +1,4 @@
-import type { Disk, DiskLock } from "../ports/disk.ts";
+import type { Disk, DiskLock } from "../../lib/ports/disk.ts";
 import { lockPath, type DataFolder } from "./data-folder.ts";
 
 /**

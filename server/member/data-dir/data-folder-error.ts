@@ -1,5 +1,5 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import { DamageError, type Damage } from "../ports/damage-error.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
+import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 
 /**
  * The data directory cannot be used, for example because it belongs to etcd or to a newer release. The message gives

@@ -1,9 +1,15 @@
-import { hexId, type Index, type NodeId } from "../base/ids.ts";
-import { decodeUtf8 } from "../base/utf8-text.ts";
-import { parseMemberContext, type MemberContext } from "../cluster/member-json.ts";
-import { ConfChangeType, EntryType, type ConfChangeV2, type ConfState, type Entry } from "../proto/raft-message.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { PeerAddress } from "../ports/network.ts";
+import { hexId, type Index, type NodeId } from "../../lib/base/ids.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import { parseMemberContext, type MemberContext } from "../../state/cluster/member-json.ts";
+import {
+  ConfChangeType,
+  EntryType,
+  type ConfChangeV2,
+  type ConfState,
+  type Entry,
+} from "../../lib/proto/raft-message.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { PeerAddress } from "../../lib/ports/network.ts";
 import {
   asConfChangeV2,
   confChangeOfEntry,
@@ -11,11 +17,11 @@ import {
   isLeaveJoint,
   jointTransitionOf,
   leaveJointChange,
-} from "../raft/conf-change.ts";
-import type { EntryId } from "../raft/log.ts";
-import type { Wal } from "../wal/wal.ts";
+} from "../../consensus/raft/conf-change.ts";
+import type { EntryId } from "../../consensus/raft/log.ts";
+import type { Wal } from "../../storage/wal/wal.ts";
 import { BootstrapError } from "./bootstrap/bootstrap.ts";
-import type { RecoveredLog } from "../ports/log.ts";
+import type { RecoveredLog } from "../../lib/ports/log.ts";
 
 export interface ForceOptions {
   readonly selfId: NodeId;

@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import type { Disk } from "../ports/disk.ts";
-import { readSmallFile, writeDurableFile } from "../files/durable-file.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { readSmallFile, writeDurableFile } from "../../storage/disk/durable-file.ts";
 import { DataFolderError, NewerFormatError } from "./data-folder-error.ts";
 import type { DataFolder } from "./data-folder.ts";
 

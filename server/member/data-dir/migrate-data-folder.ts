@@ -1,11 +1,11 @@
 import { basename, dirname, join } from "node:path";
-import type { Disk } from "../ports/disk.ts";
-import { DiskError } from "../ports/disk-error.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import type { DataFolder } from "./data-folder.ts";
 import { DATA_FORMAT, readFormat, writeFormat } from "./format-file.ts";
 import type { RecoveredMember, RecoverOptions } from "./recovered.ts";
 import { writeStandbyMarker } from "./safeguards/standby-marker.ts";
-import { must } from "../base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 import { writeReadme } from "./safeguards/etcd-guard.ts";
 import { newestStoreFolder } from "./store/store-folders.ts";
 

@@ -1,6 +1,6 @@
 import { dirname, join } from "node:path";
-import type { Disk } from "../ports/disk.ts";
-import { makeDurableFolder } from "../files/durable-folder.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { makeDurableFolder } from "../../storage/disk/durable-folder.ts";
 import { DataFolderError } from "./data-folder-error.ts";
 import { type DataFolder, restoringFolder } from "./data-folder.ts";
 import { isPrepared, readFormat, writeFormat } from "./format-file.ts";

@@ -1,15 +1,15 @@
-import { must } from "../base/assert.ts";
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { RecoveredState } from "../apply/state-loader.ts";
-import { StateMachine } from "../apply/state-machine.ts";
-import { DAMAGE_ADVICE, WAL_DAMAGE_ADVICE } from "../ports/disk-error.ts";
-import type { Disk } from "../ports/disk.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { SnapshotMetadata } from "../proto/raft-message.ts";
-import { WireError } from "../proto/wire-error.ts";
-import type { WalSnapshot } from "../wal/record.ts";
-import { WalError } from "../wal/wal-error.ts";
-import { Wal, walExists } from "../wal/wal.ts";
+import { must } from "../../lib/base/assert.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { RecoveredState } from "../../state/apply/state-loader.ts";
+import { StateMachine } from "../../state/apply/state-machine.ts";
+import { DAMAGE_ADVICE, WAL_DAMAGE_ADVICE } from "../../lib/ports/disk-error.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { SnapshotMetadata } from "../../lib/proto/raft-message.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
+import type { WalSnapshot } from "../../storage/wal/record.ts";
+import { WalError } from "../../storage/wal/wal-error.ts";
+import { Wal, walExists } from "../../storage/wal/wal.ts";
 import { damagedFolderError, DataFolderError } from "./data-folder-error.ts";
 import type { DataFolder } from "./data-folder.ts";
 import { hasOwnWalLock } from "./data-dir-lock.ts";
@@ -24,12 +24,12 @@ import {
   type FoundStore,
   type PositionVerdict,
 } from "./safeguards/data-verdict.ts";
-import { makeDurableFolder } from "../files/durable-folder.ts";
+import { makeDurableFolder } from "../../storage/disk/durable-folder.ts";
 import { firstStart, EMPTY_CONF_STATE, makeStore } from "./bootstrap/first-start.ts";
 import { checkForceNewCluster, recordForceNewCluster } from "./safeguards/force-guard.ts";
 import { forceNewCluster } from "./force-new-cluster.ts";
 import { loadStore } from "./store/load-store.ts";
-import { meteredStore } from "./store/metered-store.ts";
+import { meteredStore } from "../../storage/backend/metered-store.ts";
 import {
   newLogIdentity,
   readLogIdentity,
@@ -37,14 +37,14 @@ import {
   writeStoreIdentity,
   type LogIdentity,
 } from "./safeguards/identity-marker.ts";
-import type { RecoveredLog } from "../ports/log.ts";
+import type { RecoveredLog } from "../../lib/ports/log.ts";
 import type { Recovered, RecoveredMember, RecoverOptions } from "./recovered.ts";
 import { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import { removeLeftovers, storeFolder, syncDirectoryEntries } from "./store/store-folders.ts";
 import { warnOfUnreadableNames } from "./store/warn-of-unreadable-names.ts";
-import type { Store } from "../backend/store.ts";
-import { unlessUnreadable } from "../ports/damage-error.ts";
+import type { Store } from "../../storage/backend/store.ts";
+import { unlessUnreadable } from "../../lib/ports/damage-error.ts";
 import { hasStandbyFormat, migrateDataFolder } from "./migrate-data-folder.ts";
 import { hasStandbyMarker } from "./safeguards/standby-marker.ts";
 

@@ -1,6 +1,6 @@
-import type { StateMachine } from "../apply/state-machine.ts";
-import type { Store } from "../backend/store.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import type { StateMachine } from "../../state/apply/state-machine.ts";
+import type { Store } from "../../storage/backend/store.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 
 /**
  * The replicated state of this member: the in-memory state machine and its store. Both are replaced together when a

@@ -1,9 +1,9 @@
-import type { VerifyPosition, VerifyStep } from "../backend/verification.ts";
-import type { Slices } from "../base/slices.ts";
-import { keyOfRevision } from "../mvcc/key-of-revision.ts";
-import { damageOf, printableKey, type Damage } from "../ports/damage-error.ts";
-import type { Disk } from "../ports/disk.ts";
-import { verifyWal } from "../wal/verify-wal.ts";
+import type { VerifyPosition, VerifyStep } from "../../storage/backend/verification.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import { keyOfRevision } from "../../state/mvcc/key-of-revision.ts";
+import { damageOf, printableKey, type Damage } from "../../lib/ports/damage-error.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { verifyWal } from "../../storage/wal/verify-wal.ts";
 import type { DataFolder } from "./data-folder.ts";
 import type { Replica } from "./replica.ts";
 import { readLogIdentity, readStoreIdentity } from "./safeguards/identity-marker.ts";

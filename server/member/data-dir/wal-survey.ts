@@ -1,10 +1,10 @@
-import type { ClusterId, Index, NodeId, Term } from "../base/ids.ts";
-import type { Disk } from "../ports/disk.ts";
-import { EntryType, type Entry } from "../proto/raft-message.ts";
-import { bigVarintSize, WireReader, WireWriter } from "../proto/wire.ts";
-import type { WalSnapshot } from "../wal/record.ts";
-import { existingSegments, readWal } from "../wal/wal-contents.ts";
-import { WalError } from "../wal/wal-error.ts";
+import type { ClusterId, Index, NodeId, Term } from "../../lib/base/ids.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { EntryType, type Entry } from "../../lib/proto/raft-message.ts";
+import { bigVarintSize, WireReader, WireWriter } from "../../lib/proto/wire.ts";
+import type { WalSnapshot } from "../../storage/wal/record.ts";
+import { existingSegments, readWal } from "../../storage/wal/wal-contents.ts";
+import { WalError } from "../../storage/wal/wal-error.ts";
 
 /** The member that wrote a WAL, from the metadata record at the start of each segment. */
 export interface WalIdentity {

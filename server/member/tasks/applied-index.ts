@@ -1,6 +1,6 @@
-import { DomainError, type Fault } from "../base/domain-error.ts";
-import type { Index } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
+import { DomainError, type Fault } from "../../lib/base/domain-error.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
 
 interface Waiter {
   readonly index: Index;

@@ -1,7 +1,7 @@
-import { Distribution, doublingBounds } from "../base/distribution.ts";
-import { DomainError, type Fault } from "../base/domain-error.ts";
-import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
-import type { RangeRequest, TxnRequest } from "../proto/gen/rpc_pb.js";
+import { Distribution, doublingBounds } from "../../lib/base/distribution.ts";
+import { DomainError, type Fault } from "../../lib/base/domain-error.ts";
+import type { InternalRaftRequest } from "../../lib/proto/gen/raft_internal_pb.js";
+import type { RangeRequest, TxnRequest } from "../../lib/proto/gen/rpc_pb.js";
 import { OperationDurations, operationName, type OperationStats } from "./operation-durations.ts";
 
 /** etcd's default for --warning-apply-duration. */

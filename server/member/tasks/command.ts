@@ -1,8 +1,8 @@
 import { create, isMessage, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { ANONYMOUS_CALLER, type Caller } from "../auth/caller.ts";
-import { InternalRaftRequestSchema } from "../proto/gen/raft_internal_pb.js";
-import { PutRequestSchema, TxnRequestSchema } from "../proto/gen/rpc_pb.js";
-import { encodePutEntry, encodeTxnEntry, type EntryOrigin } from "../proto/entry-codec.ts";
+import { ANONYMOUS_CALLER, type Caller } from "../../state/auth/caller.ts";
+import { InternalRaftRequestSchema } from "../../lib/proto/gen/raft_internal_pb.js";
+import { PutRequestSchema, TxnRequestSchema } from "../../lib/proto/gen/rpc_pb.js";
+import { encodePutEntry, encodeTxnEntry, type EntryOrigin } from "../../lib/proto/entry-codec.ts";
 
 /** An operation on the replicated state, as its proposer specifies it. */
 export type Command = Omit<MessageInitShape<typeof InternalRaftRequestSchema>, "header" | "ID" | "$typeName">;

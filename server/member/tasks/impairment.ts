@@ -1,6 +1,6 @@
-import { IMPAIRMENT_CAUSES, type ImpairmentCause } from "../base/impairment-cause.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
+import { IMPAIRMENT_CAUSES, type ImpairmentCause } from "../../lib/base/impairment-cause.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /** Holds whether this member's clients should use another member, and notifies listeners of changes. */
 export class Impairment {
@@ -18,7 +18,7 @@ export class Impairment {
     this.#logger = logger;
   }
 
-  /** Undefined unless the member is impaired (see `consensus/impairment-detector.ts`). */
+  /** Undefined unless the member is impaired (see `driver/impairment-detector.ts`). */
   get cause(): ImpairmentCause | undefined {
     return this.#cause;
   }

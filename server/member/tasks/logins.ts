@@ -1,6 +1,6 @@
-import { fromEtcdToken, SimpleTokens, tokenIndex } from "../auth/simple-tokens.ts";
-import { equalBytes } from "../base/bytes.ts";
-import type { Clock } from "../ports/clock.ts";
+import { fromEtcdToken, SimpleTokens, tokenIndex } from "../../state/auth/simple-tokens.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
 import type { AppliedIndex } from "./applied-index.ts";
 
 /**

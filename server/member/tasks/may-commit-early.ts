@@ -1,6 +1,6 @@
-import { InternalRaftRequestSchema } from "../proto/gen/raft_internal_pb.js";
-import { WireError } from "../proto/wire-error.ts";
-import { WireReader } from "../proto/wire.ts";
+import { InternalRaftRequestSchema } from "../../lib/proto/gen/raft_internal_pb.js";
+import { WireError } from "../../lib/proto/wire-error.ts";
+import { WireReader } from "../../lib/proto/wire.ts";
 
 const { header, ID, put, deleteRange, txn, leaseGrant } = InternalRaftRequestSchema.field;
 const ALLOWED_FIELDS: ReadonlySet<number> = new Set(

@@ -1,13 +1,13 @@
-import { Distribution, doublingBounds } from "../base/distribution.ts";
-import type { ApplyEvent } from "../apply/outcome.ts";
-import { MvccStats } from "../mvcc/mvcc-stats.ts";
-import { ConsensusStats } from "../consensus/consensus-stats.ts";
-import { DISK_BOUNDS_S, LogStats } from "../consensus/log-stats.ts";
+import { Distribution, doublingBounds } from "../../lib/base/distribution.ts";
+import type { ApplyEvent } from "../../state/apply/outcome.ts";
+import { MvccStats } from "../../state/mvcc/mvcc-stats.ts";
+import { ConsensusStats } from "../../consensus/driver/consensus-stats.ts";
+import { DISK_BOUNDS_S, LogStats } from "../../consensus/driver/log-stats.ts";
 import { ApplyStats, type SlowRequestListener } from "./apply-stats.ts";
 import { OperationDurations } from "./operation-durations.ts";
 import { CatchUpStats } from "./catch-up-stats.ts";
-import { ThreadClock } from "../base/thread-clock.ts";
-import { WaitSources } from "../base/wait-sources.ts";
+import { ThreadClock } from "../../lib/base/thread-clock.ts";
+import { WaitSources } from "../../lib/base/wait-sources.ts";
 
 const LATENCY_BOUNDS_SECONDS = doublingBounds(0.001, 14);
 

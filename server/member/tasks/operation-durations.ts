@@ -1,4 +1,4 @@
-import { Distribution } from "../base/distribution.ts";
+import { Distribution } from "../../lib/base/distribution.ts";
 
 /** The fields of a request that do not identify its operation. */
 const NON_OPERATION_FIELDS = new Set(["$typeName", "$unknown", "header", "ID"]);

@@ -1,9 +1,9 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { NodeId } from "../base/ids.ts";
-import { KVORUM_VERSION } from "../base/versions.ts";
-import { failAsDamaged } from "../ports/damage-error.ts";
-import type { RemoteMember } from "../ports/network.ts";
-import type { PeerRequestHandlers } from "../ports/peer-handlers.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { KVORUM_VERSION } from "../../lib/base/versions.ts";
+import { failAsDamaged } from "../../lib/ports/damage-error.ts";
+import type { RemoteMember } from "../../lib/ports/network.ts";
+import type { PeerRequestHandlers } from "../../lib/ports/peer-handlers.ts";
 import type { Replica } from "../data-dir/replica.ts";
 import type { ApplyFailureCheck } from "./integrity/apply-failure-check.ts";
 import type { Hashing } from "./integrity/hashing.ts";

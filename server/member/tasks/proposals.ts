@@ -1,12 +1,12 @@
-import type { ResponseConsumer } from "../memory/response-consumer.ts";
-import { must } from "../base/assert.ts";
-import { ChurnMap } from "../base/churn-map.ts";
-import { DomainError, type Fault } from "../base/domain-error.ts";
-import type { Term } from "../base/ids.ts";
-import type { Redirection } from "../base/redirection.ts";
-import { ConsensusStats } from "../consensus/consensus-stats.ts";
-import { ROUGHLY, type Clock, type Timer } from "../ports/clock.ts";
-import type { ProposalBatch, ProposalSource } from "../ports/log.ts";
+import type { ResponseConsumer } from "../../lib/memory/response-consumer.ts";
+import { must } from "../../lib/base/assert.ts";
+import { ChurnMap } from "../../lib/base/churn-map.ts";
+import { DomainError, type Fault } from "../../lib/base/domain-error.ts";
+import type { Term } from "../../lib/base/ids.ts";
+import type { Redirection } from "../../lib/base/redirection.ts";
+import { ConsensusStats } from "../../consensus/driver/consensus-stats.ts";
+import { ROUGHLY, type Clock, type Timer } from "../../lib/ports/clock.ts";
+import type { ProposalBatch, ProposalSource } from "../../lib/ports/log.ts";
 import type { OperationDurations } from "./operation-durations.ts";
 
 /**

@@ -1,7 +1,7 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { LeaseId } from "../base/ids.ts";
-import type { Clock } from "../ports/clock.ts";
-import { MAX_BATCH_RENEWALS, type BatchedRenewal, type PeerCalls } from "../ports/network.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { MAX_BATCH_RENEWALS, type BatchedRenewal, type PeerCalls } from "../../lib/ports/network.ts";
 import { RenewalQueue } from "./renewal-queue.ts";
 import { SingleRenewals } from "./single-renewals.ts";
 

@@ -1,6 +1,6 @@
-import type { LeaseId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { BatchedRenewal } from "../ports/network.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
+import type { BatchedRenewal } from "../../lib/ports/network.ts";
 import { WaitingRenewals, type Renewal } from "./waiting-renewals.ts";
 
 /** The longest time for which a renewal waits for others to share its call. */

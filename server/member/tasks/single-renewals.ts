@@ -1,6 +1,6 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { LeaseId } from "../base/ids.ts";
-import type { LoopClock } from "../ports/clock.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import type { LoopClock } from "../../lib/ports/clock.ts";
 import { WaitingRenewals, type Renewal } from "./waiting-renewals.ts";
 
 /** The maximum number of concurrent calls. Each takes a connection. */

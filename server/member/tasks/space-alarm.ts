@@ -1,9 +1,9 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { NodeId } from "../base/ids.ts";
-import type { Clock, Timer } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
-import { pause } from "../ports/pause.ts";
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../proto/gen/rpc_pb.js";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { pause } from "../../lib/ports/pause.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../lib/proto/gen/rpc_pb.js";
 import type { Replica } from "../data-dir/replica.ts";
 import type { Command } from "./command.ts";
 import type { Compactor } from "./store/compactor.ts";

@@ -1,6 +1,6 @@
-import { Fifo } from "../base/fifo.ts";
-import { IdMap } from "../base/id-map.ts";
-import type { LeaseId } from "../base/ids.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import { IdMap } from "../../lib/base/id-map.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
 
 /** A renewal, and the result that its clients wait for. */
 export interface Renewal<T> {

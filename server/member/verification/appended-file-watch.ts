@@ -1,5 +1,5 @@
-import { HeldPath } from "../../host/disk/held-path.ts";
-import { damageOf, type Damage } from "../../ports/damage-error.ts";
+import { HeldPath } from "../../storage/disk/held-path.ts";
+import { damageOf, type Damage } from "../../lib/ports/damage-error.ts";
 
 /** Notices when a file that the member appends to is removed or replaced. The member may move on to another file. */
 export class AppendedFileWatch {

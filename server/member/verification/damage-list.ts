@@ -1,11 +1,11 @@
-import type { Revision } from "../../base/ids.ts";
-import type { Replica } from "../../data-dir/replica.ts";
-import { withKey } from "../../data-dir/verify-data.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Damage } from "../../ports/damage-error.ts";
-import type { DiskError } from "../../ports/disk-error.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { nextIteration } from "../../ports/pause.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { Replica } from "../data-dir/replica.ts";
+import { withKey } from "../data-dir/verify-data.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
+import type { DiskError } from "../../lib/ports/disk-error.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { nextIteration } from "../../lib/ports/pause.ts";
 
 /** The most files that are listed. More would not change what an administrator has to do. */
 const MAX_FILES = 16;

@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
 
 const POLL_INTERVAL_MS = 5000;
 

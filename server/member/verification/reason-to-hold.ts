@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import { recheckFindings } from "../../backend/damaged-rows.ts";
-import type { DataFolder } from "../../data-dir/data-folder.ts";
-import { readFormat } from "../../data-dir/format-file.ts";
-import { newestStoreFolder } from "../../data-dir/store/store-folders.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { openDiskStore } from "../../host/store/open-store.ts";
-import { damageOf, type Damage } from "../../ports/damage-error.ts";
+import { recheckFindings } from "../../storage/backend/damaged-rows.ts";
+import type { DataFolder } from "../data-dir/data-folder.ts";
+import { readFormat } from "../data-dir/format-file.ts";
+import { newestStoreFolder } from "../data-dir/store/store-folders.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { openDiskStore } from "../../storage/store/open-store.ts";
+import { damageOf, type Damage } from "../../lib/ports/damage-error.ts";
 import { VerificationFile } from "./verification-file.ts";
 
 /** An administrator creates this file in `member/` to keep a damaged member of a pod stopped for a salvage. */

@@ -1,11 +1,11 @@
 import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { VERIFIED_PARTS, type VerifyPosition } from "../../backend/verification.ts";
-import type { DataFolder } from "../../data-dir/data-folder.ts";
-import { replaceFile } from "../../files/durable-file.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { Damage } from "../../ports/damage-error.ts";
+import { VERIFIED_PARTS, type VerifyPosition } from "../../storage/backend/verification.ts";
+import type { DataFolder } from "../data-dir/data-folder.ts";
+import { replaceFile } from "../../storage/disk/durable-file.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 
 const FORMAT_VERSION = 1;
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { Damage } from "../../ports/damage-error.ts";
-import { parseSegmentNames, type SegmentName } from "../../wal/segment-name.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
+import { parseSegmentNames, type SegmentName } from "../../storage/wal/segment-name.ts";
 
 /**
  * Notices when a segment of a running member's WAL disappears. The log itself deletes only its oldest segments, and

@@ -1,8 +1,8 @@
-import { messageOf } from "../base/message-of.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { LineOutput } from "../ports/line-output.ts";
-import type { Logger } from "../ports/logger.ts";
-import { pause } from "../ports/pause.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { LineOutput } from "../../lib/ports/line-output.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { pause } from "../../lib/ports/pause.ts";
 
 /** The maximum size of the queue. The batch that is being written takes as much again. Further lines are dropped. */
 export const MAX_QUEUED_AUDIT_BYTES = 4 * 1024 * 1024;

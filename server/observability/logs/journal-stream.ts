@@ -1,5 +1,5 @@
 import { Socket } from "node:net";
-import type { LogOutput } from "../../ports/log-output.ts";
+import type { LogOutput } from "../../lib/ports/log-output.ts";
 import { writeUnlessFull } from "./write-unless-full.ts";
 
 /** The socket of `sd_journal_stream_fd` and `systemd-cat`. etcd uses the journal's datagram socket instead. */

@@ -1,5 +1,5 @@
 import { pino, type DestinationStream } from "pino";
-import type { LogFields, Logger } from "../ports/logger.ts";
+import type { LogFields, Logger } from "../../lib/ports/logger.ts";
 import { LogSampler } from "./log-sampler.ts";
 
 /**

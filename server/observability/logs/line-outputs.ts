@@ -1,7 +1,7 @@
 import { constants, fstatSync, write } from "node:fs";
 import { open, stat, type FileHandle } from "node:fs/promises";
-import type { LineOutput } from "../../ports/line-output.ts";
-import { standardStream } from "../log/standard-stream.ts";
+import type { LineOutput } from "../../lib/ports/line-output.ts";
+import { standardStream } from "./standard-stream.ts";
 
 /** The last two matter only if the path is a named pipe or a terminal. Windows does not have them. */
 export const APPEND_FLAGS =

@@ -3,8 +3,8 @@ import { rm } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import { replaceFile } from "../../files/durable-file.ts";
-import { nodeDisk } from "./node-disk.ts";
+import { replaceFile } from "../../storage/disk/durable-file.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
 
 /** The retention, naming and compression settings for rotated log files. */
 export interface BackupRules {

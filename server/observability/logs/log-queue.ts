@@ -1,8 +1,8 @@
 import type { DestinationStream } from "pino";
-import { Fifo } from "../base/fifo.ts";
-import type { LogOutput } from "../ports/log-output.ts";
-import type { Logger } from "../ports/logger.ts";
-import { after } from "../timers/after.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import type { LogOutput } from "../../lib/ports/log-output.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { after } from "../../lib/timers/after.ts";
 
 /** The most characters that wait for one output. Beyond them, the older half is dropped. */
 export const MAX_QUEUED_LOG_LENGTH = 1024 * 1024;

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, mkdirSync, openSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import type { LogOutput } from "../../ports/log-output.ts";
-import { writeUnlessFull } from "../log/write-unless-full.ts";
+import type { LogOutput } from "../../lib/ports/log-output.ts";
+import { writeUnlessFull } from "./write-unless-full.ts";
 import { APPEND_FLAGS } from "./line-outputs.ts";
 import { rotateLogFile, type BackupRules } from "./log-backups.ts";
 

@@ -1,6 +1,6 @@
 import { constants, fstatSync, openSync } from "node:fs";
 import { isatty } from "node:tty";
-import type { LogOutput } from "../../ports/log-output.ts";
+import type { LogOutput } from "../../lib/ports/log-output.ts";
 import { writeUnlessFull } from "./write-unless-full.ts";
 
 /** Node's handle of a pipe, a socket or a terminal. It is the only way to change `O_NONBLOCK`. */

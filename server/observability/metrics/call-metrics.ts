@@ -1,5 +1,5 @@
-import { Distribution } from "../base/distribution.ts";
-import type { LabeledValue, Metrics } from "../ports/metrics.ts";
+import { Distribution } from "../../lib/base/distribution.ts";
+import type { LabeledValue, Metrics } from "../../lib/ports/metrics.ts";
 import { ClientVersions } from "./client-versions.ts";
 
 /** A gRPC method whose calls are counted. */

@@ -1,6 +1,6 @@
 import type { Metric, Registry } from "@prometheus-io/client";
-import type { Distribution } from "../base/distribution.ts";
-import type { LabeledDistribution, LabeledValue } from "../ports/metrics.ts";
+import type { Distribution } from "../../lib/base/distribution.ts";
+import type { LabeledDistribution, LabeledValue } from "../../lib/ports/metrics.ts";
 
 type Labels = Readonly<Record<string, string | number>>;
 

@@ -1,4 +1,4 @@
-import type { LabeledValue } from "../ports/metrics.ts";
+import type { LabeledValue } from "../../lib/ports/metrics.ts";
 
 /**
  * The maximum number of distinct versions for each kind of call. A client can report any version, and each version

@@ -1,5 +1,5 @@
 import { monitorEventLoopDelay, type Histogram } from "node:perf_hooks";
-import type { Metrics } from "../ports/metrics.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
 
 /**
  * The 0.999 quantile is computed as if the event loop were sampled at this interval. If every iteration counted

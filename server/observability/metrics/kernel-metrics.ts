@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import type { LabeledValue, Metrics } from "../ports/metrics.ts";
-import { addressSpaceMax } from "./process-limits.ts";
+import type { LabeledValue, Metrics } from "../../lib/ports/metrics.ts";
+import { addressSpaceMax } from "../../lib/system/process-limits.ts";
 
 /** Go's collector reports the kernel's number for an address space without a limit. */
 const UNLIMITED_BYTES = 2 ** 64;

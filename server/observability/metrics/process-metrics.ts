@@ -1,6 +1,6 @@
 import { collectDefaultMetrics, type Registry } from "@prometheus-io/client";
 import { registerCallbackMetric, toSamples } from "./callback-metric.ts";
-import { droppedLogLines } from "./log-queue.ts";
+import { droppedLogLines } from "../logs/log-queue.ts";
 
 /**
  * An interval so long that the library's two timers that sample the event loop effectively never fire. By default, they

@@ -1,12 +1,12 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { Registry } from "@prometheus-io/client";
-import type { Metrics } from "../ports/metrics.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
 import { collectGoMetrics } from "./go-metrics.ts";
 import { collectProcessMetrics } from "./process-metrics.ts";
 import { histogramSamples, registerCallbackMetric, toSamples } from "./callback-metric.ts";
 import { ScrapeCounts } from "./scrape-counts.ts";
 import type { MetricsText } from "./scrape-response.ts";
-import { sharedWork } from "./shared-work.ts";
+import { sharedWork } from "../../lib/scheduling/shared-work.ts";
 
 const FILE_DESCRIPTOR_METRICS = [
   ["os_fd_used", "The number of used file descriptors.", "process_open_fds"],

@@ -1,4 +1,4 @@
-import type { Metrics } from "../ports/metrics.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
 
 /** A thread with its own event loop. */
 export interface MeasuredThread {

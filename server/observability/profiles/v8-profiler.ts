@@ -1,8 +1,8 @@
 import { console as inspectorConsole, type HeapProfiler, type Profiler } from "node:inspector";
 import { Session } from "node:inspector/promises";
 import { getHeapStatistics } from "node:v8";
-import { must } from "../base/assert.ts";
-import { after, type RunningTimer } from "../timers/after.ts";
+import { must } from "../../lib/base/assert.ts";
+import { after, type RunningTimer } from "../../lib/timers/after.ts";
 import { encodePprof, heapText, type CallNode, type Measure } from "./pprof-encoding.ts";
 
 /** Both periods are Go's. */

@@ -8,9 +8,9 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
-import { messageOf } from "../base/message-of.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { Span, Tracer } from "../ports/tracer.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Span, Tracer } from "../../lib/ports/tracer.ts";
 
 /** How long an unresponsive collector can delay a shutdown. */
 const EXPORT_TIMEOUT_MS = 3000;

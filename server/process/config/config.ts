@@ -1,4 +1,4 @@
-import type { Compatibility } from "../base/compatibility.ts";
+import type { Compatibility } from "../../lib/base/compatibility.ts";
 import type { AuthTokenConfig } from "./features/auth-token.ts";
 import type { AutoCompaction } from "./features/auto-compaction.ts";
 import type { Discovery } from "./cluster/discovery.ts";

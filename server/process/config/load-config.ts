@@ -1,5 +1,5 @@
-import { compatibilityNamed } from "../base/compatibility.ts";
-import { messageOf } from "../base/message-of.ts";
+import { compatibilityNamed } from "../../lib/base/compatibility.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
 import { buildConfig } from "./build-config.ts";
 import { readConfigFile } from "./sources/config-file.ts";
 import type { Config } from "./config.ts";

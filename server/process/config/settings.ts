@@ -1,5 +1,5 @@
-import { compatibilityNamed, type Compatibility } from "../base/compatibility.ts";
-import { must } from "../base/assert.ts";
+import { compatibilityNamed, type Compatibility } from "../../lib/base/compatibility.ts";
+import { must } from "../../lib/base/assert.ts";
 import { ALIASES, aliasDeprecationMessage, aliasReplacement } from "./flags/aliases.ts";
 import { parseFeatureGates } from "./flags/feature-gates.ts";
 import type { FeatureGate } from "./flags/feature-gates.ts";

@@ -1,4 +1,4 @@
-import { BootstrapError } from "../data-dir/bootstrap/bootstrap.ts";
+import { BootstrapError } from "../../member/data-dir/bootstrap/bootstrap.ts";
 
 /** The advice that applies to most discovery failures. */
 const NEW_TOKEN_ADVICE = "do not reuse a discovery token; register the cluster size under a new token";

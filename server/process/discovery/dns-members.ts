@@ -1,5 +1,5 @@
 import type { ServerUrl } from "../config/values/server-url.ts";
-import type { Logger } from "../ports/logger.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /** The DNS lookups that discovery needs. */
 export interface NameResolver {

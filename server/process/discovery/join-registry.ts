@@ -1,7 +1,7 @@
-import { BootstrapError } from "../data-dir/bootstrap/bootstrap.ts";
-import { pause } from "../ports/pause.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
+import { BootstrapError } from "../../member/data-dir/bootstrap/bootstrap.ts";
+import { pause } from "../../lib/ports/pause.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
 import { initialClusterText, sortByRegistration, isClusterFull, parseClusterSize } from "./discovery-registry.ts";
 import type { RegisteredMember, RegistryKeys } from "./discovery-registry.ts";

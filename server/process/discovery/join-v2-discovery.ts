@@ -1,9 +1,9 @@
 import { posix } from "node:path";
-import { messageOf } from "../base/message-of.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
 import { parseInitialCluster } from "../config/cluster/initial-cluster.ts";
-import { pause } from "../ports/pause.ts";
-import type { Clock } from "../ports/clock.ts";
-import type { Logger } from "../ports/logger.ts";
+import { pause } from "../../lib/ports/pause.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
 import { isClusterFull, parseClusterSize } from "./discovery-registry.ts";
 import { NoV2KeysError, UnavailableError, V2_NODE_EXISTS, V2KeysError, type V2Keys, type V2Node } from "./v2-keys.ts";

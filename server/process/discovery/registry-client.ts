@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
-import { decodeUtf8 } from "../base/utf8-text.ts";
-import { Client } from "../client/client.ts";
-import type { CallOptions } from "../client/calls.ts";
-import type { ClientTls } from "../client/client-tls.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import { Client } from "../../client/client.ts";
+import type { CallOptions } from "../../client/calls.ts";
+import type { ClientTls } from "../../client/client-tls.ts";
 import type { V3DiscoveryConfig, V3DiscoveryTls } from "../config/cluster/discovery.ts";
-import { trustSystemCAs } from "../host/x509/system-cas.ts";
+import { trustSystemCAs } from "../../security/x509/system-cas.ts";
 import type { Registry } from "./join-registry.ts";
 import type { RegisteredMember } from "./discovery-registry.ts";
 

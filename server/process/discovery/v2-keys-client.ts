@@ -1,9 +1,9 @@
 import { request as httpRequest, Agent as HttpAgent } from "node:http";
 import type { AgentOptions, ClientRequest, IncomingMessage, RequestOptions } from "node:http";
 import { request as httpsRequest, Agent as HttpsAgent } from "node:https";
-import { withoutCredentials } from "../base/without-credentials.ts";
-import { messageOf } from "../base/message-of.ts";
-import { trustSystemCAs } from "../host/x509/system-cas.ts";
+import { withoutCredentials } from "../../lib/base/without-credentials.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { trustSystemCAs } from "../../security/x509/system-cas.ts";
 import { discoveryFailure } from "./discovery-failure.ts";
 import {
   NoV2KeysError,

@@ -1,4 +1,4 @@
-import { isMapping } from "../base/is-mapping.ts";
+import { isMapping } from "../../lib/base/is-mapping.ts";
 
 /** The part of etcd's v2 keys API (etcd 3.5 and earlier) that discovery needs. */
 export interface V2Keys {

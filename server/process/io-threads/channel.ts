@@ -1,6 +1,6 @@
 import { MessageChannel, receiveMessageOnPort, type MessagePort, type Transferable } from "node:worker_threads";
-import { must } from "../../base/assert.ts";
-import { Fifo } from "../../base/fifo.ts";
+import { must } from "../../lib/base/assert.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
 import { allocateRing, Ring, type RecordHeader } from "./ring.ts";
 
 /** The size of each direction's ring. The output ring holds the largest write of one connection. */

@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { hasInputEnded } from "../../grpc/listener/input-ended.ts";
+import { hasInputEnded } from "../../api/grpc/listener/input-ended.ts";
 
 /** The input of all connections that may wait in one thread for space in its ring. */
 export const MAX_WAITING_INPUT_BYTES = 4 * 1024 * 1024;

@@ -2,14 +2,14 @@
 
 import type { Socket } from "node:net";
 import { parentPort, workerData } from "node:worker_threads";
-import { must } from "../../base/assert.ts";
-import { borrowBuffer } from "../../base/buffer-pool.ts";
-import { ConnectionSetup, type Protocol, type ProtocolHandlers } from "../../grpc/listener/connection-setup.ts";
-import { underlyingSocket } from "../../grpc/listener/underlying-socket.ts";
-import { ProcessGuard } from "../../host/process-guard.ts";
-import { ServerTls } from "../../host/tls/tls-files.ts";
-import { HeldTlsMaterial } from "../../host/tls/tls-material.ts";
-import { tlsPeerOf } from "../../rpc/tls-peer.ts";
+import { must } from "../../lib/base/assert.ts";
+import { borrowBuffer } from "../../lib/base/buffer-pool.ts";
+import { ConnectionSetup, type Protocol, type ProtocolHandlers } from "../../api/grpc/listener/connection-setup.ts";
+import { underlyingSocket } from "../../api/grpc/listener/underlying-socket.ts";
+import { ProcessGuard } from "../../lib/system/process-guard.ts";
+import { ServerTls } from "../../security/tls/tls-files.ts";
+import { HeldTlsMaterial } from "../../security/tls/tls-material.ts";
+import { tlsPeerOf } from "../../lib/rpc/tls-peer.ts";
 import { Channel } from "./channel.ts";
 import { Signal, type ThreadData, type ToMain, type ToThread } from "./protocol.ts";
 import { Relay } from "./relay.ts";

@@ -1,12 +1,12 @@
 // What the main thread and an I/O thread tell each other about a connection, besides its bytes.
 
 import type { Socket } from "node:net";
-import type { Protocol } from "../../grpc/listener/connection-setup.ts";
-import type { TicketKeys } from "../../host/tls/session-tickets.ts";
-import type { TlsFiles } from "../../host/tls/tls-files.ts";
-import type { TlsMaterial } from "../../host/tls/tls-material.ts";
-import type { LogFields } from "../../ports/logger.ts";
-import type { TlsPeer } from "../../rpc/relayed-socket.ts";
+import type { Protocol } from "../../api/grpc/listener/connection-setup.ts";
+import type { TicketKeys } from "../../security/tls/session-tickets.ts";
+import type { TlsFiles } from "../../security/tls/tls-files.ts";
+import type { TlsMaterial } from "../../security/tls/tls-material.ts";
+import type { LogFields } from "../../lib/ports/logger.ts";
+import type { TlsPeer } from "../../lib/rpc/relayed-socket.ts";
 import type { ChannelEnd } from "./channel.ts";
 
 export const Signal = {

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { isBorrowedBuffer, releaseBuffer } from "../../base/buffer-pool.ts";
-import { freeNow } from "../../base/free-now.ts";
-import { isSendBufferFull, sentBytes } from "../../grpc/listener/sent-bytes.ts";
-import { collectYoungAfter } from "../../host/v8/young-collection.ts";
-import { POLL_MS, MIN_PROGRESS_BYTES } from "../../memory/client-limits.ts";
-import { after, every, type RunningTimer } from "../../timers/after.ts";
+import { isBorrowedBuffer, releaseBuffer } from "../../lib/base/buffer-pool.ts";
+import { freeNow } from "../../lib/base/free-now.ts";
+import { isSendBufferFull, sentBytes } from "../../api/grpc/listener/sent-bytes.ts";
+import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
+import { POLL_MS, MIN_PROGRESS_BYTES } from "../../lib/memory/client-limits.ts";
+import { after, every, type RunningTimer } from "../../lib/timers/after.ts";
 import type { Channel } from "./channel.ts";
 import { InputThrottle } from "./input-throttle.ts";
 import { INPUT_CREDIT_STEP, inputCost, OUTPUT_WINDOW_BYTES, Signal, type ToMain, type ToThread } from "./protocol.ts";

@@ -1,6 +1,6 @@
 import type { Worker } from "node:worker_threads";
-import type { CheckResult } from "../../api/admin/health-checks.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { CheckResult } from "../../api/services/admin/health-checks.ts";
+import type { Clock, Timer } from "../../lib/ports/clock.ts";
 
 /** The wait is counted in polls, so that a pause of the whole process does not count against a thread. */
 const POLL_MS = 250;

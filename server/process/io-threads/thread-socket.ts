@@ -1,8 +1,8 @@
 import { Socket } from "node:net";
-import { must } from "../../base/assert.ts";
-import type { SocketAccounts } from "../../grpc/listener/socket-accounts.ts";
-import type { ConnectionAccount } from "../../memory/connection-account.ts";
-import type { RelayedSocket, TlsPeer } from "../../rpc/relayed-socket.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { SocketAccounts } from "../../api/grpc/listener/socket-accounts.ts";
+import type { ConnectionAccount } from "../../lib/memory/connection-account.ts";
+import type { RelayedSocket, TlsPeer } from "../../lib/rpc/relayed-socket.ts";
 import type { Channel } from "./channel.ts";
 import {
   INPUT_CREDIT_STEP,

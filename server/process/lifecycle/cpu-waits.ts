@@ -1,4 +1,4 @@
-import { cgroups, readText, type ReadText } from "./cgroup-limits.ts";
+import { cgroups, readText, type ReadText } from "../../lib/system/cgroup-limits.ts";
 
 /** The total times for which this process has lacked a CPU. They are 0 on a system that does not report them. */
 export interface CpuWaits {

@@ -1,8 +1,8 @@
-import type { ServiceAuth } from "../api/services.ts";
+import type { ServiceAuth } from "../../api/services/services.ts";
 import type { Config } from "../config/config.ts";
-import { nodeClock } from "../host/node-clock.ts";
-import { WorkerPasswordHasher } from "../host/credentials/password-hasher.ts";
-import type { Logger } from "../ports/logger.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { WorkerPasswordHasher } from "../../security/credentials/password-hasher.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /**
  * Creates the authentication components from the configuration. Rejects with a TokenKeyError if a JWT key file is
@@ -25,7 +25,7 @@ async function createTokenProvider({ authToken }: Config, logger: Logger): Promi
       return { kind: "simple" };
     case "jwt": {
       // Imported lazily, so that the JWT library is loaded only if it is needed.
-      const { JwtSigner } = await import("../host/credentials/token-signer.ts");
+      const { JwtSigner } = await import("../../security/credentials/token-signer.ts");
       return { kind: "signed", signer: await JwtSigner.open(authToken, nodeClock) };
     }
   }

@@ -1,7 +1,7 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import { messageOf } from "../base/message-of.ts";
-import { ProcessGuard } from "../host/process-guard.ts";
-import type { Logger } from "../ports/logger.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { ProcessGuard } from "../../lib/system/process-guard.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { RemovedError } from "./removed-error.ts";
 
 /** The two ways to handle an unexpected failure. */

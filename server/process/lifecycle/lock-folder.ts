@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import { lockMemberFolder, type LockFolder } from "../data-dir/data-dir-lock.ts";
-import { lockPath, type DataFolder } from "../data-dir/data-folder.ts";
-import { nodeDisk } from "../host/disk/node-disk.ts";
-import { releaseReservedSpace } from "../host/disk/reserved-space.ts";
-import type { DiskLock } from "../ports/disk.ts";
-import { DiskError } from "../ports/disk-error.ts";
-import type { Logger } from "../ports/logger.ts";
+import { lockMemberFolder, type LockFolder } from "../../member/data-dir/data-dir-lock.ts";
+import { lockPath, type DataFolder } from "../../member/data-dir/data-folder.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { releaseReservedSpace } from "../../storage/disk/reserved-space.ts";
+import type { DiskLock } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /**
  * Locks a data directory or WAL directory against other processes. Locking and starting both need a little disk space,

@@ -1,16 +1,16 @@
 import { dirname, join } from "node:path";
-import type { DataFolder } from "../data-dir/data-folder.ts";
-import { HeldPath } from "../host/disk/held-path.ts";
-import { nodeDisk } from "../host/disk/node-disk.ts";
-import { manifestPath } from "../host/leveldb/leveldb-manifest.ts";
-import type { Node } from "../node/node.ts";
-import { ROUGHLY, type Clock } from "../ports/clock.ts";
-import type { Damage } from "../ports/damage-error.ts";
-import { DiskError } from "../ports/disk-error.ts";
-import type { Logger } from "../ports/logger.ts";
-import { parseSegmentNames } from "../wal/segment-name.ts";
-import { AppendedFileWatch } from "./verification/appended-file-watch.ts";
-import { WalWatch } from "./verification/wal-watch.ts";
+import type { DataFolder } from "../../member/data-dir/data-folder.ts";
+import { HeldPath } from "../../storage/disk/held-path.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { manifestPath } from "../../storage/leveldb/leveldb-manifest.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import { ROUGHLY, type Clock } from "../../lib/ports/clock.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { parseSegmentNames } from "../../storage/wal/segment-name.ts";
+import { AppendedFileWatch } from "../../member/verification/appended-file-watch.ts";
+import { WalWatch } from "../../member/verification/wal-watch.ts";
 
 const POLL_INTERVAL_MS = 200;
 /** A check wakes several threads, so a member that writes nothing checks only once in this many polls. */

@@ -1,9 +1,9 @@
-import { ActivityRecorder, TICK_MS } from "../activity/activity-recorder.ts";
-import { readCpuWaits } from "../host/cpu-waits.ts";
-import { memberClock } from "../host/node-clock.ts";
-import type { Node } from "../node/node.ts";
-import { ROUGHLY } from "../ports/clock.ts";
-import type { Metrics } from "../ports/metrics.ts";
+import { ActivityRecorder, TICK_MS } from "../../api/activity/activity-recorder.ts";
+import { readCpuWaits } from "./cpu-waits.ts";
+import { memberClock } from "../../lib/system/node-clock.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import { ROUGHLY } from "../../lib/ports/clock.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
 
 /** Starts recording a member's activity, and exports its waits. The metric has no name of a key or a client. */
 export function recordActivity(node: Node, metrics: Metrics): ActivityRecorder {

@@ -1,12 +1,12 @@
 import type { Config } from "../config/config.ts";
-import { MIN_RECORDS_TO_SAVE_INDEX } from "../data-dir/store/saved-index.ts";
-import { hasMemoryLimit } from "../host/machine-memory.ts";
-import { clientLimits } from "../memory/client-limits.ts";
-import { LOG_TRIM_BYTES, storeLimits } from "../memory/limits.ts";
-import type { NodeConfig } from "../node/node-options.ts";
-import { flushLimits } from "../replica/store/flush-limits.ts";
-import { budgetedMemoryBytes } from "./budgeted-memory.ts";
-import { peerDialWindowMs } from "./listeners/early-peers.ts";
+import { MIN_RECORDS_TO_SAVE_INDEX } from "../../storage/backend/saved-index.ts";
+import { hasMemoryLimit } from "../../lib/system/machine-memory.ts";
+import { clientLimits } from "../../lib/memory/client-limits.ts";
+import { LOG_TRIM_BYTES, storeLimits } from "../../lib/memory/limits.ts";
+import type { NodeConfig } from "../../member/assembly/node-options.ts";
+import { flushLimits } from "../../member/tasks/store/flush-limits.ts";
+import { budgetedMemoryBytes } from "../listeners/budgeted-memory.ts";
+import { peerDialWindowMs } from "../listeners/early-peers.ts";
 
 const MEGABYTE = 1024 * 1024;
 /** etcd's default, which applies if the TTL is 0. */

@@ -1,4 +1,4 @@
-import type { NodeIdentity } from "../api/telemetry/identity-metrics.ts";
+import type { NodeIdentity } from "../../api/services/telemetry/identity-metrics.ts";
 import type { Config } from "../config/config.ts";
 import { FEATURE_GATE_NAMES, FEATURE_GATES, STAGE_GATES } from "../config/flags/feature-gates.ts";
 

@@ -1,22 +1,22 @@
-import { hexId } from "../base/ids.ts";
-import type { ActivityRecorder } from "../activity/activity-recorder.ts";
-import type { ActivitySource } from "../api/admin/activity-service.ts";
-import { checkHealth, runCheck } from "../api/admin/health-checks.ts";
-import { clientServices, type ServiceAuth } from "../api/services.ts";
+import { hexId } from "../../lib/base/ids.ts";
+import type { ActivityRecorder } from "../../api/activity/activity-recorder.ts";
+import type { ActivitySource } from "../../api/services/admin/activity-service.ts";
+import { checkHealth, runCheck } from "../../api/services/admin/health-checks.ts";
+import { clientServices, type ServiceAuth } from "../../api/services/services.ts";
 import { maskSecrets } from "../config/sources/mask-secrets.ts";
 import type { Config } from "../config/config.ts";
-import type { HttpSources } from "../gateway/http-handler.ts";
-import type { Node } from "../node/node.ts";
-import { callMetrics } from "../observability/call-metrics.ts";
-import type { ScrapableMetrics } from "../observability/prometheus-metrics.ts";
-import type { Logger } from "../ports/logger.ts";
-import type { Tracer } from "../ports/tracer.ts";
-import type { CallRecord } from "../rpc/call-record.ts";
-import type { BoundMethod } from "../rpc/service.ts";
-import { maxMessageBytes } from "./listeners/client-port.ts";
-import type { MemberPolicy } from "./policy/member-policy.ts";
+import type { HttpSources } from "../../api/gateway/http-handler.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import { callMetrics } from "../../observability/metrics/call-metrics.ts";
+import type { ScrapableMetrics } from "../../observability/metrics/prometheus-metrics.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Tracer } from "../../lib/ports/tracer.ts";
+import type { CallRecord } from "../../lib/rpc/call-record.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
+import { maxMessageBytes } from "../listeners/client-port.ts";
+import type { MemberPolicy } from "../policy-file/member-policy.ts";
 import { slowCallFields } from "./slow-requests.ts";
-import { processMemory } from "../observability/process-memory.ts";
+import { processMemory } from "../../observability/metrics/process-memory.ts";
 
 /** The parts of a member's process that its gRPC methods use. */
 export interface MethodDependencies {

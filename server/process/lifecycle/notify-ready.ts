@@ -1,5 +1,5 @@
-import { messageOf } from "../base/message-of.ts";
-import type { Logger } from "../ports/logger.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { sendDatagram } from "./send-datagram.ts";
 
 /** How long systemd waits after each report of progress. It also covers loading the store afterwards. */

@@ -1,6 +1,6 @@
-import { standardStream } from "../host/log/standard-stream.ts";
-import { jsonLogger } from "../observability/json-logger.ts";
-import { flushLogs, LogQueue } from "../observability/log-queue.ts";
+import { standardStream } from "../../observability/logs/standard-stream.ts";
+import { jsonLogger } from "../../observability/logs/json-logger.ts";
+import { flushLogs, LogQueue } from "../../observability/logs/log-queue.ts";
 
 /** The exit status of a Go program after SIGQUIT. */
 const QUIT_STATUS = 2;

@@ -1,4 +1,4 @@
-import { ExplainedError } from "../base/explained-error.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
 
 /**
  * Signals that the cluster has removed this member. This is not a failure, and restarting the member would not help.

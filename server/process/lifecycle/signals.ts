@@ -1,4 +1,4 @@
-import { flushLogs } from "../observability/log-queue.ts";
+import { flushLogs } from "../../observability/logs/log-queue.ts";
 import { quitWithReport } from "./quit-report.ts";
 
 /**

@@ -1,10 +1,10 @@
 import type { Message } from "@bufbuild/protobuf";
-import { CALL_WAITS } from "../base/call-usage.ts";
-import type { LogFields } from "../ports/logger.ts";
-import type { DeleteRangeResponse, RangeResponse, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
-import { requestText } from "../proto/request-text.ts";
-import type { CallRecord } from "../rpc/call-record.ts";
-import type { BoundMethod } from "../rpc/service.ts";
+import { CALL_WAITS } from "../../lib/base/call-usage.ts";
+import type { LogFields } from "../../lib/ports/logger.ts";
+import type { DeleteRangeResponse, RangeResponse, TxnRequest, TxnResponse } from "../../lib/proto/gen/rpc_pb.js";
+import { requestText } from "../../lib/proto/request-text.ts";
+import type { CallRecord } from "../../lib/rpc/call-record.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
 
 type CountFunction = (request: unknown, response: unknown) => readonly [request: number, response: number];
 

@@ -1,8 +1,8 @@
-import { KVORUM_VERSION } from "../base/versions.ts";
-import { withoutCredentials } from "../base/without-credentials.ts";
+import { KVORUM_VERSION } from "../../lib/base/versions.ts";
+import { withoutCredentials } from "../../lib/base/without-credentials.ts";
 import type { Config } from "../config/config.ts";
 import { memberLocalAddress } from "../config/cluster/member-local-address.ts";
-import type { LogFields } from "../ports/logger.ts";
+import type { LogFields } from "../../lib/ports/logger.ts";
 
 /** Returns the fields of a member's first log line, named as in the etcd release that the member is compatible with. */
 export function startFields(config: Config): LogFields {

@@ -1,8 +1,8 @@
-import type { GrpcConnection } from "../grpc/grpc-connection.ts";
-import type { Node } from "../node/node.ts";
-import type { Clock } from "../ports/clock.ts";
-import { pause } from "../ports/pause.ts";
-import type { ClientPort } from "./listeners/client-port.ts";
+import type { GrpcConnection } from "../../api/grpc/grpc-connection.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { pause } from "../../lib/ports/pause.ts";
+import type { ClientPort } from "../listeners/client-port.ts";
 import type { MemberProcess } from "./member-process.ts";
 
 /** The grace period for running calls once all connections are drained. It equals etcd's request timeout. */

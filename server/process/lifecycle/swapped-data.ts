@@ -1,5 +1,5 @@
-import { hexId, type NodeId } from "../base/ids.ts";
-import type { RemoteMember } from "../ports/network.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { RemoteMember } from "../../lib/ports/network.ts";
 
 /**
  * Returns advice if this member was started at another voter's peer URL and at none of its own. Returns undefined

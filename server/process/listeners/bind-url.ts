@@ -1,9 +1,9 @@
 import { statSync, unlinkSync } from "node:fs";
 import { connect } from "node:net";
-import type { Config } from "../../config/config.ts";
-import type { ServerUrl } from "../../config/values/server-url.ts";
-import { listenTarget } from "../../grpc/listener/listen-target.ts";
-import type { SharedListener } from "../../grpc/listener/shared-listener.ts";
+import type { Config } from "../config/config.ts";
+import type { ServerUrl } from "../config/values/server-url.ts";
+import { listenTarget } from "../../api/grpc/listener/listen-target.ts";
+import type { SharedListener } from "../../api/grpc/listener/shared-listener.ts";
 
 /** The listen URLs of a member. */
 export type ListenUrls = Pick<Config, "listenPeerUrls"> &

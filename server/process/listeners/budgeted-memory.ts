@@ -1,6 +1,6 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import { machineMemoryBytes } from "../host/machine-memory.ts";
-import { memoryBesideThreads, MIN_BYTES_PER_IO_THREAD } from "../memory/limits.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
+import { machineMemoryBytes } from "../../lib/system/machine-memory.ts";
+import { memoryBesideThreads, MIN_BYTES_PER_IO_THREAD } from "../../lib/memory/limits.ts";
 
 const MIB = 1024 * 1024;
 

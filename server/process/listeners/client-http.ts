@@ -1,20 +1,20 @@
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
-import type { Config } from "../../config/config.ts";
+import type { Config } from "../config/config.ts";
 import {
   accessControl,
   mayUpgrade,
   type AccessControlOptions,
   type HttpHandler,
-} from "../../gateway/access-control.ts";
-import { Gateway } from "../../gateway/gateway.ts";
-import { httpHandler, type HttpSources } from "../../gateway/http-handler.ts";
-import type { JsonCallOptions } from "../../gateway/json-exchange.ts";
-import { withNormalizedTarget, withCleanPathRedirect } from "../../gateway/request-target.ts";
-import type { Node } from "../../node/node.ts";
-import type { PprofEndpoints } from "../../observability/pprof-endpoints.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { BoundMethod } from "../../rpc/service.ts";
+} from "../../api/gateway/access-control.ts";
+import { Gateway } from "../../api/gateway/gateway.ts";
+import { httpHandler, type HttpSources } from "../../api/gateway/http-handler.ts";
+import type { JsonCallOptions } from "../../api/gateway/json-exchange.ts";
+import { withNormalizedTarget, withCleanPathRedirect } from "../../api/gateway/request-target.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { PprofEndpoints } from "../../observability/profiles/pprof-endpoints.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { BoundMethod } from "../../lib/rpc/service.ts";
 
 export interface ClientHttpOptions {
   readonly config: Config;

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
-import { hasInputEnded } from "../../grpc/listener/input-ended.ts";
-import { after } from "../../timers/after.ts";
+import { hasInputEnded } from "../../api/grpc/listener/input-ended.ts";
+import { after } from "../../lib/timers/after.ts";
 
 /** How often waiting connections are checked for clients that have disconnected. */
 const SWEEP_INTERVAL_MS = 1000;

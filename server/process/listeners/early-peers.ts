@@ -1,7 +1,7 @@
-import type { Config } from "../../config/config.ts";
-import { isLoopback } from "../../config/cluster/member-local-address.ts";
-import { nodeClock } from "../../host/node-clock.ts";
-import { pause } from "../../ports/pause.ts";
+import type { Config } from "../config/config.ts";
+import { isLoopback } from "../config/cluster/member-local-address.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { pause } from "../../lib/ports/pause.ts";
 import type { PeerServer } from "./peer-server.ts";
 
 /**

@@ -1,6 +1,6 @@
-import { ACCEPTS_TLS_HEADER } from "../../transport/dial-schemes.ts";
-import type { PeerHandler } from "../../transport/peer-http.ts";
-import { isOperatorPath } from "../pod/member-endpoints.ts";
+import { ACCEPTS_TLS_HEADER } from "../../consensus/transport/dial-schemes.ts";
+import type { PeerHandler } from "../../consensus/transport/peer-http.ts";
+import { isOperatorPath } from "../operator-endpoints/member-endpoints.ts";
 
 /** A member without TLS reads these before it joins. The client port gives the same to a caller without a user. */
 const PUBLIC_PATHS: ReadonlySet<string> = new Set(["/members", "/version"]);

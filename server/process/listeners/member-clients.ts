@@ -1,12 +1,12 @@
-import type { ActivityRecorder } from "../activity/activity-recorder.ts";
-import { SocketAccounts } from "../grpc/listener/socket-accounts.ts";
-import { nodeClock } from "../host/node-clock.ts";
-import { clientLimits } from "../memory/client-limits.ts";
-import { ClientMemory, SHARE_NAMES } from "../memory/client-memory.ts";
-import { TOO_LARGE_REMEDY } from "../memory/response-limit.ts";
-import type { Node } from "../node/node.ts";
-import type { LogFields, Logger } from "../ports/logger.ts";
-import type { Metrics } from "../ports/metrics.ts";
+import type { ActivityRecorder } from "../../api/activity/activity-recorder.ts";
+import { SocketAccounts } from "../../api/grpc/listener/socket-accounts.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { clientLimits } from "../../lib/memory/client-limits.ts";
+import { ClientMemory, SHARE_NAMES } from "../../lib/memory/client-memory.ts";
+import { TOO_LARGE_REMEDY } from "../../lib/memory/response-limit.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { LogFields, Logger } from "../../lib/ports/logger.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
 
 /** Refused clients retry, so not every refusal is logged. */
 const WARNING_INTERVAL_MS = 10_000;

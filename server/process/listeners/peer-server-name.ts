@@ -1,6 +1,6 @@
-import type { Config } from "../../config/config.ts";
-import { isTlsUrl } from "../../config/values/server-url.ts";
-import type { PeerTls } from "../../transport/peer-client.ts";
+import type { Config } from "../config/config.ts";
+import { isTlsUrl } from "../config/values/server-url.ts";
+import type { PeerTls } from "../../consensus/transport/peer-client.ts";
 
 /**
  * Returns the TLS server name that peer certificates must have after DNS discovery, which is the discovery domain.

@@ -1,7 +1,7 @@
-import { clientTls, ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { PeerSecurity } from "../../transport/dial-schemes.ts";
-import type { PeerTls } from "../../transport/peer-client.ts";
+import { clientTls, ServerTls, type TlsFiles } from "../../security/tls/tls-files.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { PeerSecurity } from "../../consensus/transport/dial-schemes.ts";
+import type { PeerTls } from "../../consensus/transport/peer-client.ts";
 
 /** The TLS settings for connections between members, as plain data. */
 export interface PeerTlsSettings {

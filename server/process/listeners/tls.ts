@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import type { Config, TlsConfig } from "../../config/config.ts";
-import { isTlsUrl, type ServerUrl } from "../../config/values/server-url.ts";
-import { nodeClock } from "../../host/node-clock.ts";
-import { ServerTls, type TlsFiles } from "../../host/tls/tls-files.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { Config, TlsConfig } from "../config/config.ts";
+import { isTlsUrl, type ServerUrl } from "../config/values/server-url.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { ServerTls, type TlsFiles } from "../../security/tls/tls-files.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import type { PeerTlsSettings } from "./peer-tls.ts";
 
 /** The TLS setup of the client and peer ports. `clientServer` and `peer.files` are undefined for a port without TLS. */
@@ -59,7 +59,7 @@ async function resolveTlsFiles(
   if (tls.certFile !== undefined) return tls;
   if (!tls.autoTls) return undefined;
   // Imported lazily, because the certificate library takes 25 MB and 200 ms to load.
-  const { ensureSelfSignedCertificate } = await import("../../host/x509/self-signed.ts");
+  const { ensureSelfSignedCertificate } = await import("../../security/x509/self-signed.ts");
   const generated = await ensureSelfSignedCertificate({
     folder: join(config.dataDir, "fixtures", port),
     hosts: urls.flatMap((url) => ("host" in url ? [url.host] : [])),

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { hexId, type ClusterId, type Revision } from "../../base/ids.ts";
-import { messageOf } from "../../base/message-of.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
-import type { Disk } from "../../ports/disk.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { hexId, type ClusterId, type Revision } from "../../lib/base/ids.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { readSmallFile, writeDurableFile } from "../../storage/disk/durable-file.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 const HOLD_FILE = "compaction-hold.json";
 

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import type { PeerHandler } from "../../transport/peer-http.ts";
-import { after } from "../../timers/after.ts";
+import type { PeerHandler } from "../../consensus/transport/peer-http.ts";
+import { after } from "../../lib/timers/after.ts";
 
 /** The size limit of a request body, and the time limit for sending it. */
 export const MAX_BODY_BYTES = 64 * 1024;

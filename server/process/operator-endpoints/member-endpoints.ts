@@ -1,8 +1,13 @@
-import { KVORUM_VERSION } from "../../base/versions.ts";
-import { parsePermit, parseSignedPermit, type Permit, type SignedPermit } from "../../data-dir/permits/permit.ts";
-import { withoutKey } from "../../ports/damage-error.ts";
-import type { PeerHandler } from "../../transport/peer-http.ts";
-import { versionJson } from "../../transport/peer-json.ts";
+import { KVORUM_VERSION } from "../../lib/base/versions.ts";
+import {
+  parsePermit,
+  parseSignedPermit,
+  type Permit,
+  type SignedPermit,
+} from "../../member/data-dir/permits/permit.ts";
+import { withoutKey } from "../../lib/ports/damage-error.ts";
+import type { PeerHandler } from "../../consensus/transport/peer-http.ts";
+import { versionJson } from "../../consensus/transport/peer-json.ts";
 import { parseHoldRequest, type HoldRequest } from "./compaction-hold.ts";
 import type { IdentityResponse } from "./phase.ts";
 import { parsePromotionRequest, type PromotionRequest } from "./promotion-request.ts";

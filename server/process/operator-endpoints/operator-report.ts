@@ -1,4 +1,4 @@
-import type { Clock } from "../../ports/clock.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
 
 /** The field `operatorReport` of a pod's identity. */
 export interface OperatorReport {

@@ -1,6 +1,6 @@
-import { NO_NODE } from "../../base/ids.ts";
-import type { RaftStatus } from "../../node/node.ts";
-import type { CatchUpStats, StoreTask } from "../../replica/catch-up-stats.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import type { RaftStatus } from "../../member/assembly/node.ts";
+import type { CatchUpStats, StoreTask } from "../../member/tasks/catch-up-stats.ts";
 
 /** A member that needs more snapshots than this to catch up is stuck in a loop, so it stops reporting progress. */
 const MAX_CATCH_UP_SNAPSHOTS = 5;

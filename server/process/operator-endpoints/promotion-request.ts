@@ -1,5 +1,5 @@
-import type { MemberIdentity } from "../../data-dir/bootstrap/bootstrap.ts";
-import { parseIdField } from "../../data-dir/permits/permit.ts";
+import type { MemberIdentity } from "../../member/data-dir/bootstrap/bootstrap.ts";
+import { parseIdField } from "../../member/data-dir/permits/permit.ts";
 
 /** The sum of two such numbers leaves a cluster half of the exact integers. */
 const MAX_REVISION = 2 ** 51;

@@ -1,7 +1,7 @@
-import { hexId } from "../../base/ids.ts";
-import { siteRole, type SiteRole } from "../../cluster/switchover.ts";
-import type { Config } from "../../config/config.ts";
-import type { Node } from "../../node/node.ts";
+import { hexId } from "../../lib/base/ids.ts";
+import { siteRole, type SiteRole } from "../../state/cluster/switchover.ts";
+import type { Config } from "../config/config.ts";
+import type { Node } from "../../member/assembly/node.ts";
 
 /** What the operators of a primary and its standby need to know about a running member. */
 export interface SiteReport {

@@ -1,5 +1,5 @@
-import { freeBytes } from "../../host/disk/free-space.ts";
-import type { Node } from "../../node/node.ts";
+import { freeBytes } from "../../storage/disk/free-space.ts";
+import type { Node } from "../../member/assembly/node.ts";
 
 /**
  * The memory and disk usage that the operator needs for automatic maintenance, in addition to etcd's Status response.

@@ -1,9 +1,9 @@
-import type { CheckResult } from "../../api/admin/health-checks.ts";
-import type { HttpSources } from "../../gateway/http-handler.ts";
-import type { ScrapableMetrics } from "../../observability/prometheus-metrics.ts";
+import type { CheckResult } from "../../api/services/admin/health-checks.ts";
+import type { HttpSources } from "../../api/gateway/http-handler.ts";
+import type { ScrapableMetrics } from "../../observability/metrics/prometheus-metrics.ts";
 import type { PeerServer } from "../listeners/peer-server.ts";
-import { nodeHttpSources } from "../node-services.ts";
-import type { Phase } from "./phase.ts";
+import { nodeHttpSources } from "../lifecycle/node-services.ts";
+import type { Phase } from "../operator-endpoints/phase.ts";
 import type { ServicePresence } from "./service-presence.ts";
 
 /**

@@ -1,9 +1,9 @@
-import type { Config } from "../../config/config.ts";
-import type { InitialMember } from "../../config/cluster/initial-cluster.ts";
-import { accepted, type Parsed } from "../../config/parsed.ts";
-import { parseServerUrls } from "../../config/values/server-url.ts";
-import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
-import type { Permit } from "../../data-dir/permits/permit.ts";
+import type { Config } from "../config/config.ts";
+import type { InitialMember } from "../config/cluster/initial-cluster.ts";
+import { accepted, type Parsed } from "../config/parsed.ts";
+import { parseServerUrls } from "../config/values/server-url.ts";
+import type { OwnerFile } from "../../member/data-dir/permits/owner-file.ts";
+import type { Permit } from "../../member/data-dir/permits/permit.ts";
 
 /**
  * Derives a member's start configuration from the volume's owner file. That file holds the permit, which is the

@@ -1,23 +1,23 @@
-import { assert } from "../../base/assert.ts";
-import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
-import type { OwnerFile } from "../../data-dir/permits/owner-file.ts";
-import type { Permit } from "../../data-dir/permits/permit.ts";
-import { ownerMember } from "../../data-dir/permits/permitted-member.ts";
-import type { PermitRecipient } from "../../data-dir/permits/validate-permit.ts";
-import { discardData, readVolume, writeOwnerFile } from "../../data-dir/permits/volume-files.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { dataFolder, type DataFolder } from "../../member/data-dir/data-folder.ts";
+import type { OwnerFile } from "../../member/data-dir/permits/owner-file.ts";
+import type { Permit } from "../../member/data-dir/permits/permit.ts";
+import { ownerMember } from "../../member/data-dir/permits/permitted-member.ts";
+import type { PermitRecipient } from "../../member/data-dir/permits/validate-permit.ts";
+import { discardData, readVolume, writeOwnerFile } from "../../member/data-dir/permits/volume-files.ts";
 import {
   adoptableOwner,
   decideVolumeAction,
   hasPreparedRestore,
   type VolumeContents,
-} from "../../data-dir/permits/volume-verdict.ts";
-import { finishReplacement, replaceData } from "../../data-dir/restore/replacement.ts";
-import { makeDurableFolder } from "../../files/durable-folder.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { DiskLock } from "../../ports/disk.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { lockFolder } from "../lock-folder.ts";
-import type { Phase } from "./phase.ts";
+} from "../../member/data-dir/permits/volume-verdict.ts";
+import { finishReplacement, replaceData } from "../../member/data-dir/restore/replacement.ts";
+import { makeDurableFolder } from "../../storage/disk/durable-folder.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import type { DiskLock } from "../../lib/ports/disk.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { lockFolder } from "../lifecycle/lock-folder.ts";
+import type { Phase } from "../operator-endpoints/phase.ts";
 
 /** The volume of an operator-managed member: its lock, its owner file, and what it is known to hold. */
 export class MemberVolume {

@@ -1,8 +1,8 @@
-import { nodeClock } from "../../host/node-clock.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { PeerClient } from "../../transport/peer-client.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { PeerClient } from "../../consensus/transport/peer-client.ts";
 import { peerClientTls, type PeerTlsSettings } from "../listeners/peer-tls.ts";
-import type { PeerCheck } from "./phase.ts";
+import type { PeerCheck } from "../operator-endpoints/phase.ts";
 
 /** Long enough for etcd to look up the caller's address and each name in its certificate. */
 const TIMEOUT_MS = 10_000;

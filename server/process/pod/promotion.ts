@@ -1,32 +1,32 @@
 import { basename, join } from "node:path";
-import { recheckFindings } from "../../backend/damaged-rows.ts";
-import type { Store } from "../../backend/store.ts";
-import { hexId } from "../../base/ids.ts";
-import { messageOf } from "../../base/message-of.ts";
-import { dataFolder, type DataFolder } from "../../data-dir/data-folder.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
-import { isSameMember, ownerMember } from "../../data-dir/permits/permitted-member.ts";
-import type { PermitRecipient } from "../../data-dir/permits/validate-permit.ts";
-import { readVolume, RESTORED_FILE } from "../../data-dir/permits/volume-files.ts";
+import { recheckFindings } from "../../storage/backend/damaged-rows.ts";
+import type { Store } from "../../storage/backend/store.ts";
+import { hexId } from "../../lib/base/ids.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { dataFolder, type DataFolder } from "../../member/data-dir/data-folder.ts";
+import { writeDurableFile } from "../../storage/disk/durable-file.ts";
+import { isSameMember, ownerMember } from "../../member/data-dir/permits/permitted-member.ts";
+import type { PermitRecipient } from "../../member/data-dir/permits/validate-permit.ts";
+import { readVolume, RESTORED_FILE } from "../../member/data-dir/permits/volume-files.ts";
 import {
   adoptableOwner,
   hasPreparedRestore,
   isRestored,
   type VolumeContents,
-} from "../../data-dir/permits/volume-verdict.ts";
-import { promoteMember, type PromotionStep } from "../../data-dir/restore/promote-member.ts";
-import { newDataFolder, REPLACEMENT_FOLDERS } from "../../data-dir/restore/replacement.ts";
-import type { RestoredMarker } from "../../data-dir/restore/restored-marker.ts";
-import { cryptoRandom } from "../../host/crypto-random.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import { cloneStore } from "../../host/store/clone-store.ts";
-import { openDiskStore } from "../../host/store/open-store.ts";
-import { damageOf } from "../../ports/damage-error.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { VerificationFile } from "../verification/verification-file.ts";
-import type { Phase, PromotionReport } from "./phase.ts";
-import type { PromotionRequest } from "./promotion-request.ts";
+} from "../../member/data-dir/permits/volume-verdict.ts";
+import { promoteMember, type PromotionStep } from "../../member/data-dir/restore/promote-member.ts";
+import { newDataFolder, REPLACEMENT_FOLDERS } from "../../member/data-dir/restore/replacement.ts";
+import type { RestoredMarker } from "../../member/data-dir/restore/restored-marker.ts";
+import { cryptoRandom } from "../../lib/system/crypto-random.ts";
+import { nodeDisk } from "../../storage/disk/node-disk.ts";
+import { cloneStore } from "../../storage/store/clone-store.ts";
+import { openDiskStore } from "../../storage/store/open-store.ts";
+import { damageOf } from "../../lib/ports/damage-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { VerificationFile } from "../../member/verification/verification-file.ts";
+import type { Phase, PromotionReport } from "../operator-endpoints/phase.ts";
+import type { PromotionRequest } from "../operator-endpoints/promotion-request.ts";
 
 export interface PromotionOptions {
   readonly recipient: PermitRecipient;

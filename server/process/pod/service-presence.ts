@@ -1,7 +1,7 @@
-import type { CheckResult } from "../../api/admin/health-checks.ts";
-import { hexId, type NodeId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { pause } from "../../ports/pause.ts";
+import type { CheckResult } from "../../api/services/admin/health-checks.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import { pause } from "../../lib/ports/pause.ts";
 
 /** The longest that missing links keep a member unready. It outlasts the 30 s for which Kubernetes' DNS caches. */
 export const MAX_LINK_WAIT_MS = 40_000;

@@ -1,7 +1,7 @@
-import { NO_NODE } from "../../base/ids.ts";
-import { nodeClock } from "../../host/node-clock.ts";
-import type { Node } from "../../node/node.ts";
-import { pause } from "../../ports/pause.ts";
+import { NO_NODE } from "../../lib/base/ids.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import { pause } from "../../lib/ports/pause.ts";
 
 const CHECK_INTERVAL_MS = 1000;
 /**

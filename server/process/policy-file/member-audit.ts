@@ -1,19 +1,19 @@
-import { AuditJson } from "../../api/audit/audit-json.ts";
-import { auditLeaseExpiry } from "../../api/audit/audit-lease-expiry.ts";
-import { AuditLog } from "../../api/audit/audit-log.ts";
-import { registerRows } from "../../api/telemetry/metric-rows.ts";
-import { must } from "../../base/assert.ts";
-import { ExplainedError } from "../../base/explained-error.ts";
-import { messageOf } from "../../base/message-of.ts";
-import type { Config } from "../../config/config.ts";
-import { fileLineOutput, standardLineOutput } from "../../host/disk/line-outputs.ts";
-import { memberClock } from "../../host/node-clock.ts";
-import type { Node } from "../../node/node.ts";
-import { AuditWriter } from "../../observability/audit-writer.ts";
-import type { ActivePolicy } from "../../policy/active-policy.ts";
-import type { LineOutput } from "../../ports/line-output.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { Metrics } from "../../ports/metrics.ts";
+import { AuditJson } from "../../api/services/audit/audit-json.ts";
+import { auditLeaseExpiry } from "../../api/services/audit/audit-lease-expiry.ts";
+import { AuditLog } from "../../api/services/audit/audit-log.ts";
+import { registerRows } from "../../api/services/telemetry/metric-rows.ts";
+import { must } from "../../lib/base/assert.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import type { Config } from "../config/config.ts";
+import { fileLineOutput, standardLineOutput } from "../../observability/logs/line-outputs.ts";
+import { memberClock } from "../../lib/system/node-clock.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import { AuditWriter } from "../../observability/logs/audit-writer.ts";
+import type { ActivePolicy } from "../../state/policy/active-policy.ts";
+import type { LineOutput } from "../../lib/ports/line-output.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import type { Metrics } from "../../lib/ports/metrics.ts";
 
 /** The audit log of a member that has a policy file. */
 export class MemberAudit {

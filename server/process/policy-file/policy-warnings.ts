@@ -1,8 +1,8 @@
-import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
-import type { Node } from "../../node/node.ts";
-import type { AccountTable } from "../../policy/account-table.ts";
-import { QUOTA_NAMES, type Policy } from "../../policy/policy.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../member/assembly/node-options.ts";
+import type { Node } from "../../member/assembly/node.ts";
+import type { AccountTable } from "../../state/policy/account-table.ts";
+import { QUOTA_NAMES, type Policy } from "../../state/policy/policy.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /** A client counts as compacting the history for this long after a compaction, or after the member's start. */
 const MAX_COMPACTION_GAP_MS = 3_600_000;

@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { readFile, stat } from "node:fs/promises";
-import { messageOf } from "../../base/message-of.ts";
-import { accepted, rejected, type Parsed } from "../../config/parsed.ts";
-import type { Policy } from "../../policy/policy.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { accepted, rejected, type Parsed } from "../config/parsed.ts";
+import type { Policy } from "../../state/policy/policy.ts";
 import type { FileState } from "./file-stability.ts";
-import { startWorker } from "../../threads/start-worker.ts";
+import { startWorker } from "../../lib/threads/start-worker.ts";
 
 /** The maximum size of a policy file, which equals that of a ConfigMap. */
 const MAX_FILE_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
 // The worker thread of `password-hasher`: runs one bcrypt job per message and posts the result back.
 import { parentPort } from "node:worker_threads";
 import { compareSync, genSaltSync, hashSync } from "bcryptjs";
-import { must } from "../../base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 import type { HashingJob, HashingResult } from "./password-hasher.ts";
 
 const port = must(parentPort ?? undefined, "this file is run as a worker");

@@ -1,11 +1,11 @@
 import { hash as digest } from "node:crypto";
 import { availableParallelism } from "node:os";
 import type { Worker } from "node:worker_threads";
-import { assert } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { PasswordHasher } from "../../ports/password-hasher.ts";
-import { startWorker } from "../../threads/start-worker.ts";
-import { after } from "../../timers/after.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { PasswordHasher } from "../../lib/ports/password-hasher.ts";
+import { startWorker } from "../../lib/threads/start-worker.ts";
+import { after } from "../../lib/timers/after.ts";
 
 /**
  * The maximum number of callers that may wait for a hash or a comparison. A comparison is skipped if all of its callers

@@ -1,8 +1,8 @@
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { errors, jwtVerify, SignJWT } from "jose";
-import type { Clock } from "../../ports/clock.ts";
-import type { TokenClaims, TokenSigner } from "../../ports/token-signer.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { TokenClaims, TokenSigner } from "../../lib/ports/token-signer.ts";
 
 /**
  * The size of the cache of verified tokens. Verifying a signature on every request would cost more than a Put. Clients

@@ -1,8 +1,8 @@
 import { getFips } from "node:crypto";
 import { readSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
-import { must } from "../../base/assert.ts";
-import { after, type RunningTimer } from "../../timers/after.ts";
+import { must } from "../../lib/base/assert.ts";
+import { after, type RunningTimer } from "../../lib/timers/after.ts";
 
 /** The same timeout as in Node's own TLS server. */
 const HANDSHAKE_TIMEOUT_MS = 120_000;

@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import type { CertificateVerifier } from "../x509/verifier.ts";
+import type { CertificateVerifier } from "./verifier.ts";
 import type { Certificate } from "../x509/certificate.ts";
 import { HandshakeScreen } from "./handshake-screen.ts";
 import { HandshakeInterceptor, type InterceptorOptions } from "./handshake-interceptor.ts";

@@ -1,6 +1,6 @@
 import { hash, randomBytes, randomFillSync } from "node:crypto";
 import type { SecureContext } from "node:tls";
-import { after } from "../../timers/after.ts";
+import { after } from "../../lib/timers/after.ts";
 import type { Certificate } from "../x509/certificate.ts";
 
 /*

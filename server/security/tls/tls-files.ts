@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
 import { connect, TLSSocket, type ConnectionOptions } from "node:tls";
-import { bufferedInput } from "../../ports/buffered-input.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { bufferedInput } from "../../lib/ports/buffered-input.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { CLIENT_AUTH, SERVER_AUTH } from "../x509/certificate-chain.ts";
-import { CertificateVerifier } from "../x509/verifier.ts";
+import { CertificateVerifier } from "./verifier.ts";
 import { verifyHostname } from "../x509/certificate-names.ts";
 import { ClientRules, checkAllowedNames, type CertificateRules } from "../x509/certificate-rules.ts";
 import { guardRecords } from "./guard-records.ts";

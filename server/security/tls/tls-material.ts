@@ -1,8 +1,8 @@
-import { ExplainedError } from "../../base/explained-error.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
 import { constants, createPrivateKey, X509Certificate, type KeyObject } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, getCiphers, type SecureContext, type SecureContextOptions } from "node:tls";
-import type { Logger } from "../../ports/logger.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { pemCertificates } from "../x509/pem-certificates.ts";
 import { buildSecureContext } from "./secure-context.ts";
 import { controlTickets } from "./session-tickets.ts";

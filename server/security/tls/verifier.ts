@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { getCACertificates } from "node:tls";
-import { verifyChain, type Purpose } from "./certificate-chain.ts";
-import { readCertificate, type Certificate } from "./certificate.ts";
-import { nodeClock } from "../node-clock.ts";
-import { trustSystemCAs } from "./system-cas.ts";
-import type { HeldTlsMaterial, TlsMaterial } from "../tls/tls-material.ts";
+import { verifyChain, type Purpose } from "../x509/certificate-chain.ts";
+import { readCertificate, type Certificate } from "../x509/certificate.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { trustSystemCAs } from "../x509/system-cas.ts";
+import type { HeldTlsMaterial, TlsMaterial } from "./tls-material.ts";
 
 /** The number of accepted chains that a verifier remembers. A chain takes about 10 KiB for each certificate. */
 export const MAX_RECALLED_CHAINS = 64;

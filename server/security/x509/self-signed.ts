@@ -1,10 +1,10 @@
 import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { writeDurableFile } from "../../files/durable-file.ts";
-import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { writeDurableFile } from "../../storage/disk/durable-file.ts";
+import { nodeDisk, readableFilesDisk } from "../../storage/disk/node-disk.ts";
+import type { Clock } from "../../lib/ports/clock.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { issueCertificate, type IssuedCertificate } from "./issue-certificate.ts";
 
 const YEAR_MS = 365 * 24 * 60 * 60 * 1000;

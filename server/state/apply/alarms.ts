@@ -1,8 +1,8 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { NodeId } from "../base/ids.ts";
-import { AlarmMemberSchema, AlarmType } from "../proto/gen/rpc_pb.js";
-import type { AlarmMember } from "../proto/gen/rpc_pb.js";
-import type { WriteBuffer } from "../backend/write-buffer.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { AlarmMemberSchema, AlarmType } from "../../lib/proto/gen/rpc_pb.js";
+import type { AlarmMember } from "../../lib/proto/gen/rpc_pb.js";
+import type { WriteBuffer } from "../../storage/backend/write-buffer.ts";
 
 const EMPTY = new Uint8Array();
 

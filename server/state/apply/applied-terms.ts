@@ -1,6 +1,6 @@
-import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
-import type { WriteBuffer } from "../backend/write-buffer.ts";
-import type { Index } from "../base/ids.ts";
+import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../../storage/backend/buckets.ts";
+import type { WriteBuffer } from "../../storage/backend/write-buffer.ts";
+import type { Index } from "../../lib/base/ids.ts";
 import {
   endingAt,
   formatTermHistory,
@@ -10,10 +10,10 @@ import {
   termAt,
   withLandmark,
   type TermHistory,
-} from "../base/term-history.ts";
-import { decodeUtf8 } from "../base/utf8-text.ts";
-import { hasRequest } from "../proto/entry-request.ts";
-import type { Entry } from "../proto/raft-message.ts";
+} from "../../lib/base/term-history.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import { hasRequest } from "../../lib/proto/entry-request.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 
 /** The term history of the applied entries. It is a private row of the store, which changes twice in a term. */
 export class AppliedTerms {

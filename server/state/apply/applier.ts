@@ -1,6 +1,6 @@
-import type { Fault } from "../base/domain-error.ts";
-import type { Index } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
+import type { Fault } from "../../lib/base/domain-error.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { KeyChange } from "../mvcc/events.ts";
 import type { Fetching } from "../mvcc/fetching.ts";

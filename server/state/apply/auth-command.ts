@@ -1,4 +1,4 @@
-import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
+import type { InternalRaftRequest } from "../../lib/proto/gen/raft_internal_pb.js";
 
 /** The fields of a log entry that hold requests to the auth store. */
 const FIELDS = [

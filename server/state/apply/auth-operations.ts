@@ -1,11 +1,11 @@
-import { unreachable } from "../base/assert.ts";
-import type { Index, Revision } from "../base/ids.ts";
+import { unreachable } from "../../lib/base/assert.ts";
+import type { Index, Revision } from "../../lib/base/ids.ts";
 import type { AuthStore } from "../auth/auth-store.ts";
 import { simpleToken } from "../auth/simple-tokens.ts";
 import { resolvedDeferred } from "../mvcc/deferred.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
-import type { AuthStatusResponse, AuthenticateResponse } from "../proto/gen/rpc_pb.js";
-import type { InternalAuthenticateRequest } from "../proto/gen/raft_internal_pb.js";
+import type { AuthStatusResponse, AuthenticateResponse } from "../../lib/proto/gen/rpc_pb.js";
+import type { InternalAuthenticateRequest } from "../../lib/proto/gen/raft_internal_pb.js";
 import type { ApplyResult } from "./applier.ts";
 import type { AuthCommand } from "./auth-command.ts";
 import type { ApplyEvent, ResponseMessage } from "./outcome.ts";

@@ -1,5 +1,5 @@
-import { must } from "../base/assert.ts";
-import type { Pace } from "../base/pace.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Pace } from "../../lib/base/pace.ts";
 import {
   fetchInBatches,
   newCacheAllowance,
@@ -12,8 +12,8 @@ import { keyRange, type KeyRange } from "../mvcc/key-range.ts";
 import type { KeyVersion } from "../mvcc/key-version.ts";
 import type { RangeView } from "../mvcc/range-plan.ts";
 import { decodeRecord, recordValue } from "../mvcc/record-codec.ts";
-import { compareHolds, type ComparedKey } from "../proto/compare-holds.ts";
-import { Compare_CompareTarget as CompareTarget, type Compare } from "../proto/gen/rpc_pb.js";
+import { compareHolds, type ComparedKey } from "../../lib/proto/compare-holds.ts";
+import { Compare_CompareTarget as CompareTarget, type Compare } from "../../lib/proto/gen/rpc_pb.js";
 
 /** The data that compares read, and the `Pace` that decides when they yield to the event loop. */
 export interface CompareSource {

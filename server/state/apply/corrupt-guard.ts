@@ -1,5 +1,5 @@
-import { DomainError } from "../base/domain-error.ts";
-import { AlarmType } from "../proto/gen/rpc_pb.js";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { AlarmType } from "../../lib/proto/gen/rpc_pb.js";
 import type { Alarms } from "./alarms.ts";
 import type { Guard } from "./applier.ts";
 import type { Operation } from "./operation.ts";

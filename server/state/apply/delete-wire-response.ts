@@ -1,10 +1,10 @@
-import type { Slices } from "../base/slices.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import { decodeRecord } from "../mvcc/record-codec.ts";
 import { recordsSize, WireResponse, writeRecords } from "../mvcc/wire-response.ts";
-import type { KeyValue } from "../proto/gen/kv_pb.js";
-import type { DeleteRangeResponse, ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { encodeHeader } from "../proto/header-codec.ts";
-import { lengthDelimitedSize, varintSize, type WireWriter } from "../proto/wire.ts";
+import type { KeyValue } from "../../lib/proto/gen/kv_pb.js";
+import type { DeleteRangeResponse, ResponseHeader } from "../../lib/proto/gen/rpc_pb.js";
+import { encodeHeader } from "../../lib/proto/header-codec.ts";
+import { lengthDelimitedSize, varintSize, type WireWriter } from "../../lib/proto/wire.ts";
 
 const TAG = { header: 0x0a, deleted: 0x10, prevKvs: 0x1a } as const;
 

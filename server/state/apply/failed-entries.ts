@@ -1,7 +1,7 @@
-import type { Index } from "../base/ids.ts";
-import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
-import { readUint64, uint64Bytes } from "../backend/uint64.ts";
-import type { WriteBuffer } from "../backend/write-buffer.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../../storage/backend/buckets.ts";
+import { readUint64, uint64Bytes } from "../../storage/backend/uint64.ts";
+import type { WriteBuffer } from "../../storage/backend/write-buffer.ts";
 
 /** The maximum number of failed entries that are recorded. The newest are kept. */
 const MAX_ENTRIES = 64;

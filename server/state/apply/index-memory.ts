@@ -1,8 +1,8 @@
-import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../backend/buckets.ts";
-import type { WriteBuffer } from "../backend/write-buffer.ts";
-import { ExplainedError } from "../base/explained-error.ts";
+import { PRIVATE_BUCKET, PRIVATE_ROWS } from "../../storage/backend/buckets.ts";
+import type { WriteBuffer } from "../../storage/backend/write-buffer.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
 import type { Lessor } from "../lease/lessor.ts";
-import { MAX_INDEX_SHARE, MIN_LIVE_KEY_BYTES } from "../memory/limits.ts";
+import { MAX_INDEX_SHARE, MIN_LIVE_KEY_BYTES } from "../../lib/memory/limits.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 
 /**

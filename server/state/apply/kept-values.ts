@@ -1,5 +1,5 @@
-import { must } from "../base/assert.ts";
-import { copyIfView } from "../base/slab.ts";
+import { must } from "../../lib/base/assert.ts";
+import { copyIfView } from "../../lib/base/slab.ts";
 import {
   fetchInBatches,
   newCacheAllowance,
@@ -10,7 +10,7 @@ import {
 import { versionName, type KeyVersion } from "../mvcc/key-version.ts";
 import { recordValue } from "../mvcc/record-codec.ts";
 import type { WriteTxn } from "../mvcc/write-txn.ts";
-import type { PutRequest, RequestOp } from "../proto/gen/rpc_pb.js";
+import type { PutRequest, RequestOp } from "../../lib/proto/gen/rpc_pb.js";
 import { liveVersion } from "./kv-operations.ts";
 
 /** How many operations a fetch looks ahead. */

@@ -1,9 +1,9 @@
 import type { AuthStore } from "../auth/auth-store.ts";
 import type { Caller } from "../auth/caller.ts";
-import { bytesOf } from "../base/byte-string.ts";
-import type { LeaseId } from "../base/ids.ts";
+import { bytesOf } from "../../lib/base/byte-string.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
 import type { Lessor } from "../lease/lessor.ts";
-import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
+import type { DeleteRangeRequest, PutRequest, RequestOp, TxnRequest } from "../../lib/proto/gen/rpc_pb.js";
 
 /** The state that permission checks read. */
 export interface PermissionSources {

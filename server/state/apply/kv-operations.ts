@@ -1,19 +1,19 @@
 import { create } from "@bufbuild/protobuf";
-import { must } from "../base/assert.ts";
-import { byteString } from "../base/byte-string.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { Pace } from "../base/pace.ts";
-import type { Slices } from "../base/slices.ts";
+import { must } from "../../lib/base/assert.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Pace } from "../../lib/base/pace.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import type {
   DeleteRangeRequest,
   DeleteRangeResponse,
   PutRequest,
   PutResponse,
   ResponseHeader,
-} from "../proto/gen/rpc_pb.js";
-import { RangeRequestSchema } from "../proto/gen/rpc_pb.js";
+} from "../../lib/proto/gen/rpc_pb.js";
+import { RangeRequestSchema } from "../../lib/proto/gen/rpc_pb.js";
 import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
-import { TINY_BYTES } from "../memory/client-limits.ts";
+import { TINY_BYTES } from "../../lib/memory/client-limits.ts";
 import { fetchRecords, type Fetching, type RecordCache } from "../mvcc/fetching.ts";
 import { keyRange } from "../mvcc/key-range.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";

@@ -1,9 +1,9 @@
-import type { InternalRaftRequest, Request } from "../proto/gen/raft_internal_pb.js";
+import type { InternalRaftRequest, Request } from "../../lib/proto/gen/raft_internal_pb.js";
 import type {
   ClusterMemberAttrSetRequest,
   ClusterVersionSetRequest,
   DowngradeInfoSetRequest,
-} from "../proto/gen/membership_pb.js";
+} from "../../lib/proto/gen/membership_pb.js";
 import type {
   AlarmRequest,
   CompactionRequest,
@@ -14,7 +14,7 @@ import type {
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from "../proto/gen/rpc_pb.js";
+} from "../../lib/proto/gen/rpc_pb.js";
 import { authCommandOf, type AuthCommand } from "./auth-command.ts";
 
 /**

@@ -1,6 +1,6 @@
-import type { Fault } from "../base/domain-error.ts";
-import type { Index, LeaseId, Revision } from "../base/ids.ts";
-import type { ConfChange, ConfChangeV2 } from "../proto/raft-message.ts";
+import type { Fault } from "../../lib/base/domain-error.ts";
+import type { Index, LeaseId, Revision } from "../../lib/base/ids.ts";
+import type { ConfChange, ConfChangeV2 } from "../../lib/proto/raft-message.ts";
 import type {
   AlarmMember,
   AlarmResponse,
@@ -29,7 +29,7 @@ import type {
   PutResponse,
   RangeResponse,
   TxnResponse,
-} from "../proto/gen/rpc_pb.js";
+} from "../../lib/proto/gen/rpc_pb.js";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { KeyChange } from "../mvcc/events.ts";
 import type { PiecedChanges } from "../mvcc/pieced-changes.ts";

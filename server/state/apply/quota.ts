@@ -1,5 +1,5 @@
-import type { PutRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
-import type { SizeAccounting } from "../backend/size-accounting.ts";
+import type { PutRequest, RequestOp, TxnRequest } from "../../lib/proto/gen/rpc_pb.js";
+import type { SizeAccounting } from "../../storage/backend/size-accounting.ts";
 import type { IndexMemory } from "./index-memory.ts";
 import type { Operation } from "./operation.ts";
 

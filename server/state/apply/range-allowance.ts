@@ -1,4 +1,4 @@
-import { DomainError } from "../base/domain-error.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
 import { recordBytes, type KeyVersion } from "../mvcc/key-version.ts";
 
 /**

@@ -1,11 +1,11 @@
-import { unreachable } from "../base/assert.ts";
-import { bytesOf, compareByteStrings } from "../base/byte-string.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { LeaseId } from "../base/ids.ts";
-import { keyUnits, Pace } from "../base/pace.ts";
-import type { Slices } from "../base/slices.ts";
-import { sortInSlices } from "../base/sort-in-slices.ts";
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../proto/gen/rpc_pb.js";
+import { unreachable } from "../../lib/base/assert.ts";
+import { bytesOf, compareByteStrings } from "../../lib/base/byte-string.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import { keyUnits, Pace } from "../../lib/base/pace.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import { sortInSlices } from "../../lib/base/sort-in-slices.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../lib/proto/gen/rpc_pb.js";
 import type {
   AlarmMember,
   AlarmRequest,
@@ -18,7 +18,7 @@ import type {
   RangeRequest,
   TxnRequest,
   TxnResponse,
-} from "../proto/gen/rpc_pb.js";
+} from "../../lib/proto/gen/rpc_pb.js";
 import { mapDeferred, resolvedDeferred } from "../mvcc/deferred.ts";
 import type { Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";

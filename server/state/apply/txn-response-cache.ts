@@ -1,7 +1,7 @@
-import type { Revision } from "../base/ids.ts";
+import type { Revision } from "../../lib/base/ids.ts";
 import { resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
-import type { ResponseOp } from "../proto/gen/rpc_pb.js";
+import type { ResponseOp } from "../../lib/proto/gen/rpc_pb.js";
 import { deletionResponse, putResponse } from "./kv-operations.ts";
 
 type DeferredResponseOp = Deferred<ResponseOp>;

@@ -1,6 +1,6 @@
 import { toBinary, type DescMessage, type Message } from "@bufbuild/protobuf";
-import { must } from "../base/assert.ts";
-import type { Slices } from "../base/slices.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import { revisionHeader } from "../mvcc/response-header.ts";
 import { WireResponse } from "../mvcc/wire-response.ts";
 import {
@@ -11,10 +11,10 @@ import {
   type ResponseHeader,
   type ResponseOp,
   type TxnResponse,
-} from "../proto/gen/rpc_pb.js";
-import { encodeHeader } from "../proto/header-codec.ts";
-import { encodePutResponse } from "../proto/put-codec.ts";
-import { lengthDelimitedSize, type WireWriter } from "../proto/wire.ts";
+} from "../../lib/proto/gen/rpc_pb.js";
+import { encodeHeader } from "../../lib/proto/header-codec.ts";
+import { encodePutResponse } from "../../lib/proto/put-codec.ts";
+import { lengthDelimitedSize, type WireWriter } from "../../lib/proto/wire.ts";
 
 const TAG = { header: 0x0a, succeeded: 0x10, responses: 0x1a } as const;
 /** The number of responses that are encoded in one time slice. */

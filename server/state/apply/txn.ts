@@ -1,8 +1,8 @@
-import { must } from "../base/assert.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { Pace } from "../base/pace.ts";
-import type { Slices } from "../base/slices.ts";
-import type { RangeRequest, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../proto/gen/rpc_pb.js";
+import { must } from "../../lib/base/assert.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Pace } from "../../lib/base/pace.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import type { RangeRequest, RequestOp, ResponseOp, TxnRequest, TxnResponse } from "../../lib/proto/gen/rpc_pb.js";
 import { mapDeferred, resolvedDeferred, type Deferred } from "../mvcc/deferred.ts";
 import type { Fetching } from "../mvcc/fetching.ts";
 import { isIndexOnly, readKeysOnly } from "../mvcc/keys-only-range.ts";

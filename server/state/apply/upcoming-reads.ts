@@ -1,7 +1,7 @@
-import { byteString } from "../base/byte-string.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
 import type { KeyVersion } from "../mvcc/key-version.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
-import type { InternalRaftRequest } from "../proto/gen/raft_internal_pb.js";
+import type { InternalRaftRequest } from "../../lib/proto/gen/raft_internal_pb.js";
 import { needsRecords } from "./compare.ts";
 
 /** The limits on one batch of prefetched records. */

@@ -1,6 +1,6 @@
-import { DomainError } from "../base/domain-error.ts";
-import { LargeMap } from "../base/large-map.ts";
-import { Permission_Type as PermissionType, type Permission } from "../proto/gen/auth_pb.js";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
+import { Permission_Type as PermissionType, type Permission } from "../../lib/proto/gen/auth_pb.js";
 import type { AuthRecords } from "./auth-records.ts";
 import type { Caller } from "./caller.ts";
 import { PermissionRanges, type RequestKeyRange } from "./permission-ranges.ts";

@@ -1,12 +1,12 @@
 import { fromBinary, toBinary } from "@bufbuild/protobuf";
-import { AUTH } from "../backend/buckets.ts";
-import { readUint64, uint64Bytes } from "../backend/uint64.ts";
-import type { WriteBuffer } from "../backend/write-buffer.ts";
-import { equalBytes } from "../base/bytes.ts";
-import { LargeMap } from "../base/large-map.ts";
-import { utf8Text } from "../base/utf8-text.ts";
-import { RoleSchema, UserSchema, type Role, type User } from "../proto/gen/auth_pb.js";
-import { escapeInvalidStrings } from "../proto/escape-invalid-strings.ts";
+import { AUTH } from "../../storage/backend/buckets.ts";
+import { readUint64, uint64Bytes } from "../../storage/backend/uint64.ts";
+import type { WriteBuffer } from "../../storage/backend/write-buffer.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
+import { utf8Text } from "../../lib/base/utf8-text.ts";
+import { RoleSchema, UserSchema, type Role, type User } from "../../lib/proto/gen/auth_pb.js";
+import { escapeInvalidStrings } from "../../lib/proto/escape-invalid-strings.ts";
 import { sortNames, nameBytes, decodeName } from "./name-order.ts";
 
 /** The buckets that hold auth data. */

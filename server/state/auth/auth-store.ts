@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import type { WriteBuffer } from "../backend/write-buffer.ts";
-import { compareBytes, equalBytes } from "../base/bytes.ts";
-import { DomainError } from "../base/domain-error.ts";
+import type { WriteBuffer } from "../../storage/backend/write-buffer.ts";
+import { compareBytes, equalBytes } from "../../lib/base/bytes.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
 import {
   Permission_Type as PermissionType,
   PermissionSchema,
@@ -11,13 +11,13 @@ import {
   type Permission,
   type Role,
   type User,
-} from "../proto/gen/auth_pb.js";
+} from "../../lib/proto/gen/auth_pb.js";
 import type {
   AuthRoleGrantPermissionRequest,
   AuthRoleRevokePermissionRequest,
   AuthUserAddRequest,
   AuthUserChangePasswordRequest,
-} from "../proto/gen/rpc_pb.js";
+} from "../../lib/proto/gen/rpc_pb.js";
 import { AccessRights, ROOT } from "./access-rights.ts";
 import { AuthRecords, type AuthBucket, type UnreadableNames } from "./auth-records.ts";
 import { sortNames, nameBytes } from "./name-order.ts";

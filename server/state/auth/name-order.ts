@@ -1,5 +1,5 @@
-import { compareBytes } from "../base/bytes.ts";
-import { decodeOrEscapeUtf8 } from "../proto/escape-invalid-strings.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import { decodeOrEscapeUtf8 } from "../../lib/proto/escape-invalid-strings.ts";
 
 const ENCODER = new TextEncoder();
 

@@ -1,4 +1,4 @@
-import { bytesOf } from "../base/byte-string.ts";
+import { bytesOf } from "../../lib/base/byte-string.ts";
 
 /**
  * Decodes a bcrypt hash from base64 (RFC 4648 §4), the encoding that requests in the log use. Returns undefined if the

@@ -1,5 +1,5 @@
-import { byteString, type ByteString } from "../base/byte-string.ts";
-import { must } from "../base/assert.ts";
+import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
+import { must } from "../../lib/base/assert.ts";
 
 /** The keys with from ≤ key < to. If `to` is undefined, the interval has no upper bound. */
 interface Interval {

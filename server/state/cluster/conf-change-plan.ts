@@ -1,9 +1,9 @@
-import { assert, unreachable } from "../base/assert.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { NodeId } from "../base/ids.ts";
-import { decodeUtf8 } from "../base/utf8-text.ts";
-import { ConfChangeType } from "../proto/raft-message.ts";
-import type { ConfChange, ConfChangeSingle, ConfChangeV2 } from "../proto/raft-message.ts";
+import { assert, unreachable } from "../../lib/base/assert.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import { ConfChangeType } from "../../lib/proto/raft-message.ts";
+import type { ConfChange, ConfChangeSingle, ConfChangeV2 } from "../../lib/proto/raft-message.ts";
 import { parseMemberContext } from "./member-json.ts";
 import type { MemberContext } from "./member-json.ts";
 import type { Member } from "./member.ts";

@@ -1,6 +1,11 @@
-import { isOlderVersion, parseStoredVersion, STORAGE_VERSION_SINCE, type MinorVersion } from "../base/minor-version.ts";
-import { requestOfEntry } from "../proto/entry-request.ts";
-import type { Entry } from "../proto/raft-message.ts";
+import {
+  isOlderVersion,
+  parseStoredVersion,
+  STORAGE_VERSION_SINCE,
+  type MinorVersion,
+} from "../../lib/base/minor-version.ts";
+import { requestOfEntry } from "../../lib/proto/entry-request.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 
 /**
  * The protobuf tag of `downgradeVersionTest`, the only request field that etcd 3.6 added. An entry is decoded only if

@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "../base/utf8-text.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
 
 /**
  * Checks whether a row of etcd's database lists a current member as removed. A restore by etcdctl 3.4 keeps the old

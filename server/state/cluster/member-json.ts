@@ -1,5 +1,5 @@
-import { goJsonString, parseIdJson } from "../base/id-json.ts";
-import type { NodeId } from "../base/ids.ts";
+import { goJsonString, parseIdJson } from "../../lib/base/id-json.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 import type { DowngradeInfo, Member } from "./member.ts";
 
 /** The parsed context of a configuration change. It describes a member, or the promotion of an existing learner. */

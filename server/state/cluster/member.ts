@@ -1,4 +1,4 @@
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 
 /** A member's entry in the cluster's replicated membership. */
 export interface Member {

@@ -1,4 +1,4 @@
-import type { NodeId } from "../base/ids.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
 import type { DowngradeInfo, Member } from "./member.ts";
 
 /**

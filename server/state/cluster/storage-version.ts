@@ -7,10 +7,10 @@ import {
   IMPLICIT_STORAGE_VERSION,
   validateStorageUpdate,
   type MinorVersion,
-} from "../base/minor-version.ts";
-import type { Term } from "../base/ids.ts";
-import { META } from "../backend/buckets.ts";
-import type { WriteBuffer } from "../backend/write-buffer.ts";
+} from "../../lib/base/minor-version.ts";
+import type { Term } from "../../lib/base/ids.ts";
+import { META } from "../../storage/backend/buckets.ts";
+import type { WriteBuffer } from "../../storage/backend/write-buffer.ts";
 
 /**
  * The cluster version while the versions of some members are still unknown (etcd's MinClusterVersion). The storage

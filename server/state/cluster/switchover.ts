@@ -1,6 +1,6 @@
-import { DomainError } from "../base/domain-error.ts";
-import { hexId, type NodeId } from "../base/ids.ts";
-import { ConfChangeType, type ConfChangeSingle } from "../proto/raft-message.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { hexId, type NodeId } from "../../lib/base/ids.ts";
+import { ConfChangeType, type ConfChangeSingle } from "../../lib/proto/raft-message.ts";
 import type { Member } from "./member.ts";
 
 /** A constant, because members with different limits would disagree about a change. */

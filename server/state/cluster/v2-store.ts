@@ -1,4 +1,4 @@
-import { decodeUtf8 } from "../base/utf8-text.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
 import { parseMemberContext } from "./member-json.ts";
 
 /** A node of the v2 store: a value or a directory. */

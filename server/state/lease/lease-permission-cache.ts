@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 
 /** The maximum number of cache entries for one lease. Adding one more clears the cache. */
 const MAX_CACHE_ENTRIES = 8;

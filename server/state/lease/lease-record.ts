@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import type { LeaseId } from "../base/ids.ts";
-import { bigUint64Bytes } from "../backend/uint64.ts";
-import { LeaseSchema } from "../proto/gen/lease_pb.js";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import { bigUint64Bytes } from "../../storage/backend/uint64.ts";
+import { LeaseSchema } from "../../lib/proto/gen/lease_pb.js";
 
 /** A lease as it is stored. It has no absolute expiry time, because the countdown restarts with every new leader. */
 export interface LeaseRecord {

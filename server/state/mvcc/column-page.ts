@@ -1,4 +1,4 @@
-import { assert } from "../base/assert.ts";
+import { assert } from "../../lib/base/assert.ts";
 
 /** The maximum number of keys in a block, which is a leaf of the in-memory key index. */
 export const BLOCK_KEYS = 64;

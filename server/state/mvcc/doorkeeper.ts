@@ -1,4 +1,4 @@
-import type { RevisionKey } from "../backend/revision.ts";
+import type { RevisionKey } from "../../storage/backend/revision.ts";
 import { RevisionMap } from "./revision-map.ts";
 
 /** The number of reads in one generation. Two generations are kept, so at least this many recent reads are tracked. */

@@ -1,8 +1,8 @@
-import type { ByteString } from "../base/byte-string.ts";
-import type { LeaseId, Revision } from "../base/ids.ts";
-import { copyIfView } from "../base/slab.ts";
-import { Event_EventType as EventType } from "../proto/gen/kv_pb.js";
-import type { Event } from "../proto/gen/kv_pb.js";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { LeaseId, Revision } from "../../lib/base/ids.ts";
+import { copyIfView } from "../../lib/base/slab.ts";
+import { Event_EventType as EventType } from "../../lib/proto/gen/kv_pb.js";
+import type { Event } from "../../lib/proto/gen/kv_pb.js";
 import type { KeyVersion } from "./key-version.ts";
 
 const EMPTY = new Uint8Array();

@@ -1,6 +1,6 @@
-import { must } from "../base/assert.ts";
-import { packIntoSlabs } from "../base/slab.ts";
-import type { RevisionKey } from "../backend/revision.ts";
+import { must } from "../../lib/base/assert.ts";
+import { packIntoSlabs } from "../../lib/base/slab.ts";
+import type { RevisionKey } from "../../storage/backend/revision.ts";
 
 /**
  * A generator that can pause and can request records that are not in memory. A record is one stored version of a key.

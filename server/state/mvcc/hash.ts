@@ -1,13 +1,13 @@
-import { must } from "../base/assert.ts";
-import { equalBytes } from "../base/bytes.ts";
-import { combineCrc32c, crc32c } from "../base/crc32c.ts";
-import type { Revision } from "../base/ids.ts";
-import { META } from "../backend/buckets.ts";
-import type { Bucket } from "../backend/buckets.ts";
-import { decodeRevision } from "../backend/revision.ts";
-import type { ValuePointer } from "../backend/value-pointer.ts";
+import { must } from "../../lib/base/assert.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { combineCrc32c, crc32c } from "../../lib/base/crc32c.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { META } from "../../storage/backend/buckets.ts";
+import type { Bucket } from "../../storage/backend/buckets.ts";
+import { decodeRevision } from "../../storage/backend/revision.ts";
+import type { ValuePointer } from "../../storage/backend/value-pointer.ts";
 import { RevisionMap } from "./revision-map.ts";
-import { Crc32cStream } from "../base/crc32c-stream.ts";
+import { Crc32cStream } from "../../lib/base/crc32c-stream.ts";
 
 /** The input of a hash: the rows up to `revision` that remain after a compaction at `compactRevision`. */
 export interface HashPoint {

@@ -1,20 +1,20 @@
-import { byteString } from "../base/byte-string.ts";
-import { must } from "../base/assert.ts";
-import { Fifo } from "../base/fifo.ts";
-import type { Revision } from "../base/ids.ts";
-import { keyUnits } from "../base/pace.ts";
-import type { Slices } from "../base/slices.ts";
-import type { StoreRow } from "../backend/store.ts";
-import type { Event } from "../proto/gen/kv_pb.js";
-import { putEventOf } from "../proto/watch-codec.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
+import { must } from "../../lib/base/assert.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { keyUnits } from "../../lib/base/pace.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import type { StoreRow } from "../../storage/backend/store.ts";
+import type { Event } from "../../lib/proto/gen/kv_pb.js";
+import { putEventOf } from "../../lib/proto/watch-codec.ts";
 import { deleteEvent, EVENT_OBJECT_BYTES } from "./events.ts";
 import { KeyRangeMap } from "./key-range-map.ts";
 import { keyRange } from "./key-range.ts";
 import { decodeRecord, recordKey } from "./record-codec.ts";
-import { decodeRevision } from "../backend/revision.ts";
+import { decodeRevision } from "../../storage/backend/revision.ts";
 import { MAX_EVENTS_AT_ONCE } from "./watch-hub.ts";
 import { hasSameFilters, type WatchTarget } from "./watch-target.ts";
-import { Slab } from "../base/slab.ts";
+import { Slab } from "../../lib/base/slab.ts";
 
 /** The work between two pauses. Adding an event to a list, or delivering it to a reader, is one unit. */
 const WORK_PER_SLICE = 20_000;

@@ -1,7 +1,7 @@
-import { byteString, type ByteString } from "../base/byte-string.ts";
-import type { LeaseId } from "../base/ids.ts";
-import { packSubRevision } from "../backend/revision.ts";
-import { bigVarintSize, WireReader, WireWriter } from "../proto/wire.ts";
+import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import { packSubRevision } from "../../storage/backend/revision.ts";
+import { bigVarintSize, WireReader, WireWriter } from "../../lib/proto/wire.ts";
 import { keyVersion, type KeyVersion } from "./key-version.ts";
 
 /**

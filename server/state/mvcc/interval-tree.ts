@@ -1,5 +1,5 @@
-import { must } from "../base/assert.ts";
-import type { ByteString } from "../base/byte-string.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 
 interface Node<V> {
   readonly from: ByteString;

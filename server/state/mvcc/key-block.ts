@@ -1,10 +1,10 @@
-import { assert, must } from "../base/assert.ts";
-import { byteStringOfFirst } from "../base/byte-string.ts";
-import type { ByteString } from "../base/byte-string.ts";
-import type { Revision } from "../base/ids.ts";
-import { packSubRevision } from "../backend/revision.ts";
-import { freeNow } from "../base/free-now.ts";
-import { toSmallInteger } from "../base/small-integer.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import { byteStringOfFirst } from "../../lib/base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { packSubRevision } from "../../storage/backend/revision.ts";
+import { freeNow } from "../../lib/base/free-now.ts";
+import { toSmallInteger } from "../../lib/base/small-integer.ts";
 import { BLOCK_KEYS, COLUMN_BYTES } from "./column-page.ts";
 import type { ColumnPage, ColumnPages } from "./column-page.ts";
 import { compareSuffix, copyPrefix, hasPrefix, sharedLength, commonPrefixLength } from "./key-prefix.ts";

@@ -1,5 +1,5 @@
-import type { ByteString } from "../base/byte-string.ts";
-import type { Revision } from "../base/ids.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { Revision } from "../../lib/base/ids.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 

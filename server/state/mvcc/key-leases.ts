@@ -1,6 +1,6 @@
-import type { ByteString } from "../base/byte-string.ts";
-import type { LeaseId } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 
 /** The lease operations that writing keys requires. The lessor implements them. */
 export interface KeyLeases {

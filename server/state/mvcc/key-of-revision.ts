@@ -1,6 +1,6 @@
-import type { ByteString } from "../base/byte-string.ts";
-import type { Revision } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import type { HistoryIndex } from "./key-history.ts";
 import type { KeyRange } from "./key-range.ts";
 

@@ -1,4 +1,4 @@
-import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 
 /** Returns a copy of a key's first `length` characters. Unlike a slice, the copy does not keep the key in memory. */
 export function copyPrefix(key: ByteString, length: number): ByteString {

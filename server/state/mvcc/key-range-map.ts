@@ -1,5 +1,5 @@
-import type { ByteString } from "../base/byte-string.ts";
-import { LargeMap } from "../base/large-map.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
 import { IntervalTree } from "./interval-tree.ts";
 import type { KeyRange } from "./key-range.ts";
 

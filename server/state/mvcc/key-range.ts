@@ -1,5 +1,5 @@
-import { byteString } from "../base/byte-string.ts";
-import type { ByteString } from "../base/byte-string.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 
 /** The keys in [from, to). If `to` is undefined, the range has no upper bound. */
 export interface KeyRange {

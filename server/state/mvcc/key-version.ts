@@ -1,6 +1,6 @@
-import type { Revision } from "../base/ids.ts";
-import { toSmallInteger } from "../base/small-integer.ts";
-import type { RevisionKey } from "../backend/revision.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { toSmallInteger } from "../../lib/base/small-integer.ts";
+import type { RevisionKey } from "../../storage/backend/revision.ts";
 
 /**
  * One version of a key. It holds the revision that locates the version's record in the store, and the metadata that the

@@ -1,9 +1,12 @@
-import { DomainError } from "../base/domain-error.ts";
-import type { Revision } from "../base/ids.ts";
-import { TINY_BYTES } from "../memory/client-limits.ts";
-import { RangeRequest_SortOrder as SortOrder, RangeRequest_SortTarget as SortTarget } from "../proto/gen/rpc_pb.js";
-import type { RangeRequest } from "../proto/gen/rpc_pb.js";
-import { lengthDelimitedSize } from "../proto/wire.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { TINY_BYTES } from "../../lib/memory/client-limits.ts";
+import {
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+} from "../../lib/proto/gen/rpc_pb.js";
+import type { RangeRequest } from "../../lib/proto/gen/rpc_pb.js";
+import { lengthDelimitedSize } from "../../lib/proto/wire.ts";
 import type { Fetching } from "./fetching.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";
 import { RECORD_OVERHEAD_BYTES } from "./key-version.ts";

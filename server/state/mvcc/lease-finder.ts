@@ -1,6 +1,6 @@
-import { must } from "../base/assert.ts";
-import type { LeaseId } from "../base/ids.ts";
-import { TINY_BYTES } from "../memory/client-limits.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import { TINY_BYTES } from "../../lib/memory/client-limits.ts";
 import { BATCH_BYTES, fetchInBatches, newCacheAllowance, type Fetching, type RecordCache } from "./fetching.ts";
 import type { KeyHistory } from "./key-history.ts";
 import type { KeyLeases } from "./key-leases.ts";

@@ -1,14 +1,14 @@
-import { must } from "../base/assert.ts";
-import { byteString } from "../base/byte-string.ts";
-import type { ByteString } from "../base/byte-string.ts";
-import type { LeaseId, Revision } from "../base/ids.ts";
-import { LargeMap } from "../base/large-map.ts";
-import type { Slices } from "../base/slices.ts";
-import type { SizeAccounting } from "../backend/size-accounting.ts";
+import { must } from "../../lib/base/assert.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { LeaseId, Revision } from "../../lib/base/ids.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import type { SizeAccounting } from "../../storage/backend/size-accounting.ts";
 import { readIndexPage } from "./index-page.ts";
 import { keyVersion, type KeyVersion } from "./key-version.ts";
 import { decodeRecord } from "./record-codec.ts";
-import { decodeRevision, packSubRevision } from "../backend/revision.ts";
+import { decodeRevision, packSubRevision } from "../../storage/backend/revision.ts";
 import type { TreeIndex } from "./tree-index.ts";
 
 /**

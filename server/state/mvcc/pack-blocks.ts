@@ -1,5 +1,5 @@
-import { must } from "../base/assert.ts";
-import type { Slices } from "../base/slices.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import { BLOCK_KEYS, type ColumnPages } from "./column-page.ts";
 import { FIXED_BLOCK_BYTES, fixedMemoryFraction, KeyBlock } from "./key-block.ts";
 import { FIXED_PAST_BYTES } from "./past-versions.ts";

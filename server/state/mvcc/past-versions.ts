@@ -1,5 +1,5 @@
-import { freeNow } from "../base/free-now.ts";
-import type { Revision } from "../base/ids.ts";
+import { freeNow } from "../../lib/base/free-now.ts";
+import type { Revision } from "../../lib/base/ids.ts";
 import { BLOCK_KEYS } from "./column-page.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { keyVersion } from "./key-version.ts";

@@ -1,12 +1,12 @@
-import { byteString } from "../base/byte-string.ts";
-import type { RangeRequest } from "../proto/gen/rpc_pb.js";
-import { hasRevisionBounds } from "../proto/revision-bounds.ts";
-import { SMALL_BYTES, TINY_BYTES } from "../memory/client-limits.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
+import type { RangeRequest } from "../../lib/proto/gen/rpc_pb.js";
+import { hasRevisionBounds } from "../../lib/proto/revision-bounds.ts";
+import { SMALL_BYTES, TINY_BYTES } from "../../lib/memory/client-limits.ts";
 import type { RecordCache } from "./fetching.ts";
 import { RangeWireResponse } from "./range-wire-response.ts";
 import type { RangeView } from "./range-plan.ts";
 import { revisionHeader } from "./response-header.ts";
-import type { CallAccount } from "../memory/call-account.ts";
+import type { CallAccount } from "../../lib/memory/call-account.ts";
 
 /**
  * Serves the most common read, the current value of one key, if the value is small and in memory. It bypasses the ten

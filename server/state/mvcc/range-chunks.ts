@@ -1,5 +1,5 @@
-import type { Revision } from "../base/ids.ts";
-import type { RangeRequest } from "../proto/gen/rpc_pb.js";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { RangeRequest } from "../../lib/proto/gen/rpc_pb.js";
 import { newCacheAllowance, type Fetching, type RecordCache } from "./fetching.ts";
 import { VersionCollector } from "./version-collector.ts";
 import { keyRange, type KeyRange } from "./key-range.ts";

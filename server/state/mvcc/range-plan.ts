@@ -1,11 +1,14 @@
-import type { Compatibility } from "../base/compatibility.ts";
-import { DomainError } from "../base/domain-error.ts";
-import type { Revision } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
-import { sortInSlices } from "../base/sort-in-slices.ts";
-import { RangeRequest_SortOrder as SortOrder, RangeRequest_SortTarget as SortTarget } from "../proto/gen/rpc_pb.js";
-import type { RangeRequest, ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { hasRevisionBounds, isWithinRevisionBounds } from "../proto/revision-bounds.ts";
+import type { Compatibility } from "../../lib/base/compatibility.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import { sortInSlices } from "../../lib/base/sort-in-slices.ts";
+import {
+  RangeRequest_SortOrder as SortOrder,
+  RangeRequest_SortTarget as SortTarget,
+} from "../../lib/proto/gen/rpc_pb.js";
+import type { RangeRequest, ResponseHeader } from "../../lib/proto/gen/rpc_pb.js";
+import { hasRevisionBounds, isWithinRevisionBounds } from "../../lib/proto/revision-bounds.ts";
 import type { Fetching } from "./fetching.ts";
 import { SLICE_KEYS, VersionCollector } from "./version-collector.ts";
 import type { HistoryIndex } from "./key-history.ts";
@@ -13,7 +16,7 @@ import { keyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";
 import { withoutValue } from "./record-codec.ts";
 import { revisionHeader } from "./response-header.ts";
-import { SMALL_BYTES } from "../memory/client-limits.ts";
+import { SMALL_BYTES } from "../../lib/memory/client-limits.ts";
 import { sortByValue } from "./sort-by-value.ts";
 
 /** A live view of the store for range reads. `planRange` checks the view again after each pause. */

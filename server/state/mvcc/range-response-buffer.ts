@@ -1,7 +1,7 @@
-import { assert } from "../base/assert.ts";
-import { borrowBuffer, releaseBuffer, narrowBorrowedBuffer } from "../base/buffer-pool.ts";
-import type { Slices } from "../base/slices.ts";
-import { WireReader, WireWriter } from "../proto/wire.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { borrowBuffer, releaseBuffer, narrowBorrowedBuffer } from "../../lib/base/buffer-pool.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import { WireReader, WireWriter } from "../../lib/proto/wire.ts";
 import { SLICE_BYTES, writeRecords } from "./wire-response.ts";
 
 /** The tag of a record in a range response. */

@@ -1,7 +1,7 @@
-import { assert, must } from "../base/assert.ts";
-import { borrowBuffer, MAX_POOLED_BYTES } from "../base/buffer-pool.ts";
-import { copyIfView, Slab } from "../base/slab.ts";
-import type { Slices } from "../base/slices.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import { borrowBuffer, MAX_POOLED_BYTES } from "../../lib/base/buffer-pool.ts";
+import { copyIfView, Slab } from "../../lib/base/slab.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import {
   BATCH_BYTES,
   fetchInBatches,
@@ -10,17 +10,17 @@ import {
   type CacheAllowance,
   type RecordCache,
 } from "./fetching.ts";
-import { TINY_BYTES } from "../memory/client-limits.ts";
+import { TINY_BYTES } from "../../lib/memory/client-limits.ts";
 import { RECORD_OVERHEAD_BYTES, recordBytes } from "./key-version.ts";
 import { planRange, type RangeFrame, type RangePlan, type RangeView } from "./range-plan.ts";
 import { decodeRecord } from "./record-codec.ts";
 import { KVS_TAG, RangeResponseBuffer } from "./range-response-buffer.ts";
 import { recordsSize, WireResponse, writeRecords } from "./wire-response.ts";
-import type { KeyValue } from "../proto/gen/kv_pb.js";
-import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../proto/gen/rpc_pb.js";
-import { headerFieldSize, writeHeaderField } from "../proto/header-codec.ts";
-import { lengthDelimitedSize, varintSize, WireWriter } from "../proto/wire.ts";
-import { REVISION_BYTES } from "../backend/revision.ts";
+import type { KeyValue } from "../../lib/proto/gen/kv_pb.js";
+import { type RangeRequest, type RangeResponse, type ResponseHeader } from "../../lib/proto/gen/rpc_pb.js";
+import { headerFieldSize, writeHeaderField } from "../../lib/proto/header-codec.ts";
+import { lengthDelimitedSize, varintSize, WireWriter } from "../../lib/proto/wire.ts";
+import { REVISION_BYTES } from "../../storage/backend/revision.ts";
 
 /** The number of records whose values are stripped between two pauses. */
 const SLICE_RECORDS = 2000;

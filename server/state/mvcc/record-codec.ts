@@ -1,9 +1,9 @@
-import { REVISION_BYTES } from "../backend/revision.ts";
+import { REVISION_BYTES } from "../../storage/backend/revision.ts";
 import type { KeyHistory } from "./key-history.ts";
 import type { KeyVersion } from "./key-version.ts";
-import type { LeaseId, Revision } from "../base/ids.ts";
-import { Slab } from "../base/slab.ts";
-import type { KeyValue } from "../proto/gen/kv_pb.js";
+import type { LeaseId, Revision } from "../../lib/base/ids.ts";
+import { Slab } from "../../lib/base/slab.ts";
+import type { KeyValue } from "../../lib/proto/gen/kv_pb.js";
 import {
   bytesFieldSize,
   lengthDelimitedSize,
@@ -11,8 +11,8 @@ import {
   varintSize,
   WireReader,
   WireWriter,
-} from "../proto/wire.ts";
-import { WireError } from "../proto/wire-error.ts";
+} from "../../lib/proto/wire.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
 
 /** The fields of a record other than its key and value. */
 export interface RecordVersion {

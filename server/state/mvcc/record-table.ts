@@ -1,4 +1,4 @@
-import type { Revision } from "../base/ids.ts";
+import type { Revision } from "../../lib/base/ids.ts";
 
 /**
  * The offsets of a slot's fields in `Shard.fields`: the sub revision, and the record's buffer, offset and length. WIDTH

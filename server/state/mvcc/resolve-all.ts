@@ -1,5 +1,5 @@
-import { must } from "../base/assert.ts";
-import type { Pace } from "../base/pace.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Pace } from "../../lib/base/pace.ts";
 import type { Deferred } from "./deferred.ts";
 import type { Fetching, SizedRevision } from "./fetching.ts";
 

@@ -1,5 +1,5 @@
-import type { Revision } from "../base/ids.ts";
-import type { ResponseHeader } from "../proto/gen/rpc_pb.js";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { ResponseHeader } from "../../lib/proto/gen/rpc_pb.js";
 
 /**
  * Creates a header with only the revision. The code that sends the response fills in the cluster ID, member ID and

@@ -1,5 +1,5 @@
-import type { ChurnMap } from "../base/churn-map.ts";
-import type { Revision } from "../base/ids.ts";
+import type { ChurnMap } from "../../lib/base/churn-map.ts";
+import type { Revision } from "../../lib/base/ids.ts";
 
 /** Sub revisions below this are combined with their main revision into one number, if the result is a safe integer. */
 const SUBS_PER_MAIN = 1024;

@@ -1,8 +1,8 @@
-import { compareBytes } from "../base/bytes.ts";
-import { keyUnits } from "../base/pace.ts";
-import { packIntoSlabs } from "../base/slab.ts";
-import type { Slices } from "../base/slices.ts";
-import { sortInSlices } from "../base/sort-in-slices.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import { keyUnits } from "../../lib/base/pace.ts";
+import { packIntoSlabs } from "../../lib/base/slab.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import { sortInSlices } from "../../lib/base/sort-in-slices.ts";
 import type { Fetching } from "./fetching.ts";
 import { recordValue } from "./record-codec.ts";
 

@@ -1,6 +1,6 @@
-import { TOMBSTONE_BYTES } from "../backend/revision.ts";
-import { bytesOf, type ByteString } from "../base/byte-string.ts";
-import type { LeaseId, Revision } from "../base/ids.ts";
+import { TOMBSTONE_BYTES } from "../../storage/backend/revision.ts";
+import { bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import type { LeaseId, Revision } from "../../lib/base/ids.ts";
 import type { KeyChange } from "./events.ts";
 import type { KeyIndex } from "./key-index.ts";
 import type { KeyRange } from "./key-range.ts";

@@ -1,6 +1,6 @@
-import type { Slices } from "../base/slices.ts";
-import type { RangeStreamResponse } from "../proto/gen/rpc_pb.js";
-import { lengthDelimitedSize, type WireWriter } from "../proto/wire.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import type { RangeStreamResponse } from "../../lib/proto/gen/rpc_pb.js";
+import { lengthDelimitedSize, type WireWriter } from "../../lib/proto/wire.ts";
 import type { RangeWireResponse } from "./range-wire-response.ts";
 import { WireResponse } from "./wire-response.ts";
 

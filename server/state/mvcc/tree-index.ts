@@ -1,9 +1,9 @@
-import { assert, must } from "../base/assert.ts";
-import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
-import type { Revision } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
-import { insertAt, upperBound } from "../base/sorted-array.ts";
-import { keyUnits } from "../base/pace.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import { insertAt, upperBound } from "../../lib/base/sorted-array.ts";
+import { keyUnits } from "../../lib/base/pace.ts";
 import { BLOCK_KEYS, ColumnPages } from "./column-page.ts";
 import { KeyBlock } from "./key-block.ts";
 import type { HistoryIndex } from "./key-history.ts";

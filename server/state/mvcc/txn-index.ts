@@ -1,7 +1,7 @@
-import { must } from "../base/assert.ts";
-import { bytesOf, type ByteString } from "../base/byte-string.ts";
-import type { Revision } from "../base/ids.ts";
-import { LargeMap } from "../base/large-map.ts";
+import { must } from "../../lib/base/assert.ts";
+import { bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";

@@ -1,5 +1,5 @@
-import type { Revision } from "../base/ids.ts";
-import { Slab } from "../base/slab.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { Slab } from "../../lib/base/slab.ts";
 import { RecordTable } from "./record-table.ts";
 
 /** The memory overhead of an entry: two to four slots in the table. */

@@ -1,4 +1,4 @@
-import type { Revision } from "../base/ids.ts";
+import type { Revision } from "../../lib/base/ids.ts";
 import type { HistoryIndex, KeyHistory } from "./key-history.ts";
 import type { KeyRange } from "./key-range.ts";
 import type { KeyVersion } from "./key-version.ts";

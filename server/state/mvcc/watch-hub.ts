@@ -1,7 +1,7 @@
-import type { Revision } from "../base/ids.ts";
-import { keyUnits } from "../base/pace.ts";
-import { runToCompletion, type Slices } from "../base/slices.ts";
-import type { Event } from "../proto/gen/kv_pb.js";
+import type { Revision } from "../../lib/base/ids.ts";
+import { keyUnits } from "../../lib/base/pace.ts";
+import { runToCompletion, type Slices } from "../../lib/base/slices.ts";
+import type { Event } from "../../lib/proto/gen/kv_pb.js";
 import { toWatchEvent, type KeyChange } from "./events.ts";
 import { KeyRangeMap } from "./key-range-map.ts";
 import { keyRange } from "./key-range.ts";

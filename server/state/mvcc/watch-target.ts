@@ -1,6 +1,6 @@
-import type { Revision } from "../base/ids.ts";
-import { Event_EventType as EventType } from "../proto/gen/kv_pb.js";
-import type { Event } from "../proto/gen/kv_pb.js";
+import type { Revision } from "../../lib/base/ids.ts";
+import { Event_EventType as EventType } from "../../lib/proto/gen/kv_pb.js";
+import type { Event } from "../../lib/proto/gen/kv_pb.js";
 
 /**
  * Selects the events for a watcher. `rangeEnd` is as on the wire: empty for a single key, or one zero byte for all keys

@@ -1,9 +1,9 @@
 import { toBinary, type DescMessage } from "@bufbuild/protobuf";
-import { assert } from "../base/assert.ts";
-import { borrowBuffer } from "../base/buffer-pool.ts";
-import { runToCompletion, type Slices } from "../base/slices.ts";
-import { lengthDelimitedSize, WireWriter } from "../proto/wire.ts";
-import { TINY_BYTES } from "../memory/client-limits.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { borrowBuffer } from "../../lib/base/buffer-pool.ts";
+import { runToCompletion, type Slices } from "../../lib/base/slices.ts";
+import { lengthDelimitedSize, WireWriter } from "../../lib/proto/wire.ts";
+import { TINY_BYTES } from "../../lib/memory/client-limits.ts";
 import type { Fetching } from "./fetching.ts";
 
 /** The maximum number of records written between two pauses. */

@@ -1,5 +1,5 @@
-import type { ByteString } from "../base/byte-string.ts";
-import { lowerBound, upperBound } from "../base/sorted-array.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import { lowerBound, upperBound } from "../../lib/base/sorted-array.ts";
 import { isUnderPrefix, isWithin, type KeyRange } from "../mvcc/key-range.ts";
 import { Account } from "./account.ts";
 import type { LimitEntry } from "./policy.ts";

@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 import { Activity } from "./activity.ts";
 import { keyText } from "./key-text.ts";
 import type { Limits } from "./policy.ts";

@@ -1,4 +1,4 @@
-import type { Slices } from "../base/slices.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import type { Mvcc } from "../mvcc/mvcc.ts";
 import { AccountTable } from "./account-table.ts";
 import { LeaseOwners } from "./lease-owners.ts";

@@ -1,4 +1,4 @@
-import { RateLimit, type RateClock } from "../scheduling/rate-limit.ts";
+import { RateLimit, type RateClock } from "../../lib/scheduling/rate-limit.ts";
 import type { LimitName, Limits } from "./policy.ts";
 
 /** The names of the limits that have a token bucket. */

@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 import type { KeyAction } from "./audit-line.ts";
 import type { AuditOperation, AuditRule } from "./policy.ts";
 

@@ -1,5 +1,5 @@
-import { must } from "../base/assert.ts";
-import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
+import { must } from "../../lib/base/assert.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 
 /** Matches any character other than printable ASCII, and the backslash. */
 const NOT_PLAIN = /[^ -[\]-~]/g;

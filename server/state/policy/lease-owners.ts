@@ -1,8 +1,8 @@
-import { DomainError } from "../base/domain-error.ts";
-import { IdMap } from "../base/id-map.ts";
-import type { LeaseId } from "../base/ids.ts";
-import { Pace } from "../base/pace.ts";
-import type { Slices } from "../base/slices.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
+import { IdMap } from "../../lib/base/id-map.ts";
+import type { LeaseId } from "../../lib/base/ids.ts";
+import { Pace } from "../../lib/base/pace.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import type { Account } from "./account.ts";
 import type { Activity } from "./activity.ts";
 

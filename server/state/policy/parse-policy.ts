@@ -1,6 +1,6 @@
-import { byteString, type ByteString } from "../base/byte-string.ts";
-import { isMapping } from "../base/is-mapping.ts";
-import { quantityValue } from "../base/quantity.ts";
+import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
+import { isMapping } from "../../lib/base/is-mapping.ts";
+import { quantityValue } from "../../lib/base/quantity.ts";
 import { keyText } from "./key-text.ts";
 import { PolicyError, type PolicyPath } from "./policy-error.ts";
 import {

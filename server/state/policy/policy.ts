@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 
 /** The maximum number of entries under `limits`. */
 export const MAX_LIMIT_ENTRIES = 2000;

@@ -1,4 +1,4 @@
-import type { ByteString } from "../base/byte-string.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
 import { copyPrefix } from "../mvcc/key-prefix.ts";
 import { Account } from "./account.ts";
 import { MAX_NAME_BYTES, type Limits } from "./policy.ts";

@@ -1,6 +1,6 @@
-import { keyUnits, Pace } from "../base/pace.ts";
-import type { Slices } from "../base/slices.ts";
-import type { RangeRequest, RequestOp, TxnRequest } from "../proto/gen/rpc_pb.js";
+import { keyUnits, Pace } from "../../lib/base/pace.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import type { RangeRequest, RequestOp, TxnRequest } from "../../lib/proto/gen/rpc_pb.js";
 import type { Account } from "./account.ts";
 
 /** The units of work for finding the accounts of a range, which may visit every tenant. */

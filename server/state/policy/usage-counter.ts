@@ -1,5 +1,5 @@
-import type { ByteString } from "../base/byte-string.ts";
-import type { Slices } from "../base/slices.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import type { KeyRange } from "../mvcc/key-range.ts";
 import type { KeyVersion } from "../mvcc/key-version.ts";
 import { payloadBytes } from "../mvcc/record-codec.ts";

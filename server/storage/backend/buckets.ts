@@ -1,4 +1,4 @@
-import { must } from "../base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 import type { StoreRange } from "./store.ts";
 
 /** etcd's buckets in the order of their names, which is the order of a full scan, of snapshots and of the hash. */

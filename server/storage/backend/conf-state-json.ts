@@ -1,7 +1,7 @@
-import { parseIdJson } from "../base/id-json.ts";
-import type { NodeId } from "../base/ids.ts";
-import { decodeUtf8 } from "../base/utf8-text.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import { parseIdJson } from "../../lib/base/id-json.ts";
+import type { NodeId } from "../../lib/base/ids.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 
 interface ConfStateJson {
   readonly voters?: readonly NodeId[];

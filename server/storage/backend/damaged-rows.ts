@@ -1,5 +1,5 @@
-import { compareBytes } from "../base/bytes.ts";
-import type { Damage } from "../ports/damage-error.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 import { ALL_BUCKETS, KEY_PREFIX } from "./buckets.ts";
 import { decodeRevision, rowKey, type RevisionKey } from "./revision.ts";
 import type { RowStore } from "./store.ts";

@@ -1,10 +1,10 @@
-import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../backend/buckets.ts";
-import { firstRows } from "../../backend/read-ahead.ts";
-import { recordRange } from "../../backend/revision.ts";
-import type { RowStore, StoreOperation, StoreRange, StoreRow } from "../../backend/store.ts";
-import { readUint64 } from "../../backend/uint64.ts";
-import { must } from "../../base/assert.ts";
-import type { Revision } from "../../base/ids.ts";
+import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "./buckets.ts";
+import { firstRows } from "./read-ahead.ts";
+import { recordRange } from "./revision.ts";
+import type { RowStore, StoreOperation, StoreRange, StoreRow } from "./store.ts";
+import { readUint64 } from "./uint64.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Revision } from "../../lib/base/ids.ts";
 
 const MARKER_KEY = bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.unfinishedRevision);
 /** The limits of one batch of deletions. */

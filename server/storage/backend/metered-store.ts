@@ -1,5 +1,5 @@
-import { storeMethods } from "../../backend/store-methods.ts";
-import type { Store, StoreScan } from "../../backend/store.ts";
+import { storeMethods } from "./store-methods.ts";
+import type { Store, StoreScan } from "./store.ts";
 
 /** A callback that receives the total size of the values in one write, or in one batch of a scan. */
 export type StoreMeter = (operation: "write" | "scan", bytes: number) => void;

@@ -1,6 +1,6 @@
-import { assert } from "../base/assert.ts";
-import type { Revision } from "../base/ids.ts";
-import type { Slices } from "../base/slices.ts";
+import { assert } from "../../lib/base/assert.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import type { Slices } from "../../lib/base/slices.ts";
 import { packSubRevision, REVISION_BYTES, rowKey, type RevisionKey } from "./revision.ts";
 import type { StoreOperation, StoreRow } from "./store.ts";
 

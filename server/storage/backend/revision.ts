@@ -1,8 +1,8 @@
-import type { Revision } from "../base/ids.ts";
-import { Slab } from "../base/slab.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { Slab } from "../../lib/base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
 import type { StoreRange } from "./store.ts";
-import { readUint32, writeUint32 } from "../base/uint32.ts";
+import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 
 /**
  * Identifies one stored record by its transaction (`main`), the change within it (`sub`), and whether it is a deletion.

@@ -1,8 +1,8 @@
-import { bucketKey, INDEX_PAGES_FROM, META, PRIVATE_BUCKET } from "../../backend/buckets.ts";
-import type { RowStore, Store, StoreOperation, StoreRange } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import type { Revision } from "../../base/ids.ts";
-import { decodeRevision } from "../../backend/revision.ts";
+import { bucketKey, INDEX_PAGES_FROM, META, PRIVATE_BUCKET } from "./buckets.ts";
+import type { RowStore, Store, StoreOperation, StoreRange } from "./store.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { decodeRevision } from "./revision.ts";
 
 /**
  * The header of the saved index, which is a copy of the in-memory key index that is periodically written to the store

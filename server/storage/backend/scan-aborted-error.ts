@@ -1,4 +1,4 @@
-import { DomainError } from "../base/domain-error.ts";
+import { DomainError } from "../../lib/base/domain-error.ts";
 
 /**
  * Thrown when so many rows changed during a scan that the store dropped the scan's point-in-time view. The data is not

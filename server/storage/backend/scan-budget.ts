@@ -1,4 +1,4 @@
-import type { Pins } from "../base/pins.ts";
+import type { Pins } from "../../lib/base/pins.ts";
 
 /** The memory that background work may make the open scans keep. */
 const MAX_KEPT_BYTES = 16 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import type { Damage } from "../ports/damage-error.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 import type { VerifyRange, VerifyStep } from "./verification.ts";
 
 /** One change in a batch. It is a put if it has a value, and a delete otherwise. */

@@ -1,6 +1,6 @@
-import { Slab } from "../base/slab.ts";
+import { Slab } from "../../lib/base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
-import { readUint32, writeUint32 } from "../base/uint32.ts";
+import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 
 /** The end of every value file's name. */
 export const VALUE_FILE_SUFFIX = ".val";

@@ -1,4 +1,4 @@
-import type { Damage } from "../ports/damage-error.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 
 /** The approximate number of bytes that one step of a verification reads. Checking them takes under a millisecond. */
 export const VERIFY_STEP_BYTES = 256 * 1024;

@@ -1,9 +1,9 @@
-import { assert } from "../base/assert.ts";
-import { byteString, bytesOf } from "../base/byte-string.ts";
-import type { Index, Revision, Term } from "../base/ids.ts";
-import { LargeMap } from "../base/large-map.ts";
-import type { Slices } from "../base/slices.ts";
-import type { ConfState } from "../proto/raft-message.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { byteString, bytesOf } from "../../lib/base/byte-string.ts";
+import type { Index, Revision, Term } from "../../lib/base/ids.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
+import type { Slices } from "../../lib/base/slices.ts";
+import type { ConfState } from "../../lib/proto/raft-message.ts";
 import { bucketKey, META } from "./buckets.ts";
 import type { AnyBucket } from "./buckets.ts";
 import { confStateJson } from "./conf-state-json.ts";

@@ -1,6 +1,6 @@
 import type { StoreOperation, StoreRow } from "../backend/store.ts";
-import { must } from "../base/assert.ts";
-import { byteString, bytesOf } from "../base/byte-string.ts";
+import { must } from "../../lib/base/assert.ts";
+import { byteString, bytesOf } from "../../lib/base/byte-string.ts";
 import type { GroupEditor } from "./group-editor.ts";
 import { fingerprint, withChecksum } from "./row-checksum.ts";
 import { groupEnd } from "./row-groups.ts";

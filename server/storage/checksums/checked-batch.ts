@@ -1,11 +1,11 @@
 import { INDEX_PAGES_FROM, KEY_PREFIX } from "../backend/buckets.ts";
 import type { RowStore, StoreOperation } from "../backend/store.ts";
-import { byteString, type ByteString } from "../base/byte-string.ts";
-import { equalBytes } from "../base/bytes.ts";
-import { DamageError } from "../ports/damage-error.ts";
+import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { DamageError } from "../../lib/ports/damage-error.ts";
 import type { GroupEditor } from "./group-editor.ts";
 import { fingerprint, keyChecksum, withChecksum } from "./row-checksum.ts";
-import { LargeMap } from "../base/large-map.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
 
 /** The rows and the bytes that get their checksums in one event-loop iteration. */
 const SLICE_ROWS = 2000;

@@ -4,18 +4,18 @@ import { firstRows, forEachRow } from "../backend/read-ahead.ts";
 import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
 import type { LookupOptions, RowStore, StoreOperation, StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
-import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
-import { DamageError, unlessUnreadable, type Damage } from "../ports/damage-error.ts";
-import { storeClosedError } from "../ports/disk-error.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import { DamageError, unlessUnreadable, type Damage } from "../../lib/ports/damage-error.ts";
+import { storeClosedError } from "../../lib/ports/disk-error.ts";
 import { addChecksums } from "./add-checksums.ts";
 import { checkedBatch } from "./checked-batch.ts";
 import { CheckedScan, WRONG_ROW, type CheckedView } from "./checked-scan.ts";
 import { AFTER_RECORDS, GroupEditor, type GroupLimits } from "./group-editor.ts";
 import { verifiedValue } from "./row-checksum.ts";
 import { findGroup, firstGroups, GROUPS_END, groupOperation, rootOperation, type RowGroups } from "./row-groups.ts";
-import { Pins } from "../base/pins.ts";
-import { LargeMap } from "../base/large-map.ts";
-import { lowerBound } from "../base/sorted-array.ts";
+import { Pins } from "../../lib/base/pins.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
+import { lowerBound } from "../../lib/base/sorted-array.ts";
 
 /** A lookup of this many keys goes to the store below in two halves, so that one is read while the other is verified. */
 const MIN_SPLIT_KEYS = 256;

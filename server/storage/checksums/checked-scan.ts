@@ -1,12 +1,12 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
 import { damageOfRow, type KeyBounds } from "../backend/damaged-rows.ts";
 import type { RowStore, StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
-import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
-import { compareBytes } from "../base/bytes.ts";
-import { isUnreadable, type Damage } from "../ports/damage-error.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import { isUnreadable, type Damage } from "../../lib/ports/damage-error.ts";
 import { fingerprint, keyChecksum, verifiedValue } from "./row-checksum.ts";
 import { findGroup, groupEnd, GROUPS_END, type RowGroup, type RowGroups } from "./row-groups.ts";
-import { must } from "../base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 
 /** A read from the row store has at least this row limit, because it takes several of them to complete a group. */
 const MIN_READ_ROWS = 128;

@@ -1,7 +1,7 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
 import type { StoreOperation } from "../backend/store.ts";
-import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
-import { compareBytes } from "../base/bytes.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
 import {
   emptyGroup,
   findGroup,
@@ -12,8 +12,8 @@ import {
   type RowGroup,
   type RowGroups,
 } from "./row-groups.ts";
-import { must } from "../base/assert.ts";
-import { LargeMap } from "../base/large-map.ts";
+import { must } from "../../lib/base/assert.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
 
 /**
  * The size of a full group of records. A scan reads a whole group before it returns any of its records, so a larger

@@ -1,5 +1,5 @@
 import { createRequire } from "node:module";
-import { accelerateCrc32c, type NativeCrc32c } from "../base/crc32c.ts";
+import { accelerateCrc32c, type NativeCrc32c } from "../../lib/base/crc32c.ts";
 
 /**
  * Switches checksums to the processor's CRC instructions, and returns whether that worked. The native binary comes in

@@ -1,7 +1,7 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
-import { crc32c } from "../base/crc32c.ts";
-import { Slab } from "../base/slab.ts";
-import { readUint32, writeUint32 } from "../base/uint32.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import { Slab } from "../../lib/base/slab.ts";
+import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 
 /**
  * A stored row is its value followed by a big-endian checksum: the CRC-32C of the key within its bucket and of the

@@ -1,9 +1,9 @@
 import { BUCKETS, bucketRange, DIGESTS_PREFIX, INDEX_PAGES_FROM, VALUE_FILES_PREFIX } from "../backend/buckets.ts";
 import { forEachRow } from "../backend/read-ahead.ts";
 import type { RowStore, StoreOperation, StoreRange } from "../backend/store.ts";
-import { byteString, bytesOf, type ByteString } from "../base/byte-string.ts";
-import { readUint32, writeUint32 } from "../base/uint32.ts";
-import { DamageError } from "../ports/damage-error.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
+import { DamageError } from "../../lib/ports/damage-error.ts";
 import { verifiedValue, withChecksum } from "./row-checksum.ts";
 
 /** The rows from one key up to the next group's, and their digest. */

@@ -1,8 +1,8 @@
 import * as fs from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import type { DiskLock } from "../../ports/disk.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import type { DiskLock } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { holdProcessLock } from "./process-lock.ts";
 
 /** The answers of file systems that have no symbolic links, such as exFAT, SMB shares and some FUSE drivers. */

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import type { Disk } from "../ports/disk.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
 
 /** The read limit, which is far above the size of any of a member's metadata files. */
 const MAX_BYTES = 1024 * 1024;

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import type { Disk } from "../ports/disk.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
 
 /**
  * Creates a folder and its missing parents, and syncs their directory entries. Even a synced file is lost in a power

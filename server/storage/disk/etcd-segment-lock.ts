@@ -1,5 +1,5 @@
-import type { Disk, DiskFile, DiskLock } from "../../ports/disk.ts";
-import { fileMethods } from "../../ports/file-methods.ts";
+import type { Disk, DiskFile, DiskLock } from "../../lib/ports/disk.ts";
+import { fileMethods } from "../../lib/ports/file-methods.ts";
 import { lockThroughLink } from "./borrowed-lock.ts";
 import { nodeDisk } from "./node-disk.ts";
 

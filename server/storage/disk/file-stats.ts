@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import { DiskError } from "../../ports/disk-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 
 /** Returns a file's size and modification time, or undefined if the file does not exist. */
 export async function fileStats(

@@ -1,5 +1,5 @@
 import { statfs } from "node:fs/promises";
-import { DiskError } from "../../ports/disk-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 
 /** A file system with fewer free inodes counts as full, because LevelDB needs to create a few files when it reopens. */
 const MIN_FREE_INODES = 16;

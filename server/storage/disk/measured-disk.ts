@@ -1,9 +1,9 @@
 import { dirname } from "node:path";
-import type { Distribution } from "../../base/distribution.ts";
-import { goDurationText } from "../../base/go-duration.ts";
-import type { Disk, DiskFile } from "../../ports/disk.ts";
-import { fileMethods } from "../../ports/file-methods.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { Distribution } from "../../lib/base/distribution.ts";
+import { goDurationText } from "../../lib/base/go-duration.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import { fileMethods } from "../../lib/ports/file-methods.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 
 /** Statistics of the WAL files: the write and sync latencies in seconds, and the number of bytes written. */
 export interface DiskStats {

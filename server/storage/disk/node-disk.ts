@@ -1,7 +1,7 @@
 import * as fs from "node:fs";
 import * as path from "node:path";
-import type { Disk, DiskFile } from "../../ports/disk.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { holdProcessLock } from "./process-lock.ts";
 
 /** Only the owner may access the data, as with etcd's PrivateFileMode and PrivateDirMode. */

@@ -1,7 +1,7 @@
 import * as fs from "node:fs/promises";
 import { join } from "node:path";
-import type { DiskLock } from "../../ports/disk.ts";
-import { DiskError, LOCK_HELD } from "../../ports/disk-error.ts";
+import type { DiskLock } from "../../lib/ports/disk.ts";
+import { DiskError, LOCK_HELD } from "../../lib/ports/disk-error.ts";
 import { openDatabase, callLeveldown, isDamageError } from "../leveldb/leveldown-database.ts";
 import { loadLeveldown } from "../leveldb/load-leveldown.ts";
 

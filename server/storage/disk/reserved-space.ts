@@ -1,12 +1,12 @@
 import { dirname, join } from "node:path";
-import { storeMethods } from "../../backend/store-methods.ts";
-import type { Store } from "../../backend/store.ts";
-import type { Disk, DiskFile } from "../../ports/disk.ts";
-import { DiskError, noSpaceError } from "../../ports/disk-error.ts";
-import { fileMethods } from "../../ports/file-methods.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { after, type RunningTimer } from "../../timers/after.ts";
-import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
+import { storeMethods } from "../backend/store-methods.ts";
+import type { Store } from "../backend/store.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import { DiskError, noSpaceError } from "../../lib/ports/disk-error.ts";
+import { fileMethods } from "../../lib/ports/file-methods.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { after, type RunningTimer } from "../../lib/timers/after.ts";
+import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
 import { freeBytes } from "./free-space.ts";
 
 /**

@@ -1,5 +1,5 @@
-import type { Disk, DiskFile } from "../../ports/disk.ts";
-import { fileMethods } from "../../ports/file-methods.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import { fileMethods } from "../../lib/ports/file-methods.ts";
 
 /**
  * Wraps a disk so that it never syncs (--unsafe-no-fsync). A power failure loses acknowledged writes. A process crash

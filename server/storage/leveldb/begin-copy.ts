@@ -1,9 +1,9 @@
 import { basename, join } from "node:path";
-import { writeDurableFile } from "../../files/durable-file.ts";
+import { writeDurableFile } from "../disk/durable-file.ts";
 import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import { encodeManifest, readManifest } from "./leveldb-manifest.ts";
 import { LOCK_FOLDER } from "./prepare-files.ts";
-import { LINKS_FOLDER, replacedTables } from "../migration/linked-tables.ts";
+import { LINKS_FOLDER, replacedTables } from "./migration/linked-tables.ts";
 import { rejectDamagedTables } from "./leveldown-damage.ts";
 
 /**

@@ -1,17 +1,17 @@
 import { join } from "node:path";
-import type { CopiedRows, DamagedRows, KeyBounds } from "../../backend/damaged-rows.ts";
-import type { RowStore, StoreOperation } from "../../backend/store.ts";
-import { concatBytes } from "../../base/bytes.ts";
-import { DamageError, type Damage } from "../../ports/damage-error.ts";
+import type { CopiedRows, DamagedRows, KeyBounds } from "../backend/damaged-rows.ts";
+import type { RowStore, StoreOperation } from "../backend/store.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
+import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { readDamagedRows } from "../migration/damaged-rows-file.ts";
+import { readDamagedRows } from "./migration/damaged-rows-file.ts";
 import { LeveldbCursor } from "./leveldb-cursor.ts";
 import { LogInspector } from "./leveldb-log.ts";
 import { manifestPath, readManifest, type Manifest } from "./leveldb-manifest.ts";
 import { findDamagedBlocks, liveLogs } from "./leveldown-damage.ts";
 import { PUT, readTableRows } from "./read-table-rows.ts";
-import { firstRows } from "../../backend/read-ahead.ts";
-import { replacedTables } from "../migration/linked-tables.ts";
+import { firstRows } from "../backend/read-ahead.ts";
+import { replacedTables } from "./migration/linked-tables.ts";
 
 /** A batch begins with its sequence number and its number of operations. */
 const BATCH_HEADER_BYTES = 12;

@@ -1,12 +1,12 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
-import type { StoreOperation } from "../../backend/store.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import { pause } from "../../ports/pause.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
+import type { StoreOperation } from "../backend/store.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import { pause } from "../../lib/ports/pause.ts";
+import { Semaphore } from "../../lib/scheduling/semaphore.ts";
 import type { ReservedSpace } from "../disk/reserved-space.ts";
-import { nodeClock } from "../node-clock.ts";
-import { openFilesMax } from "../process-limits.ts";
+import { nodeClock } from "../../lib/system/node-clock.ts";
+import { openFilesMax } from "../../lib/system/process-limits.ts";
 import { HeldFiles } from "./held-files.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { checkManifestAndLogs, withRecoveryAdvice } from "./leveldown-damage.ts";

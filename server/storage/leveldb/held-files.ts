@@ -1,6 +1,6 @@
 import { open, readdir, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
-import { after, type RunningTimer } from "../../timers/after.ts";
+import { after, type RunningTimer } from "../../lib/timers/after.ts";
 import { freeBytes } from "../disk/free-space.ts";
 
 /**

@@ -1,5 +1,5 @@
-import { concatBytes } from "../../base/bytes.ts";
-import { crc32c } from "../../base/crc32c.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 
 /** LevelDB's log consists of blocks of this size. A record fragment never crosses a block boundary. */

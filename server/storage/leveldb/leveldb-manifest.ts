@@ -1,11 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { KeyBounds } from "../../backend/damaged-rows.ts";
-import { concatBytes } from "../../base/bytes.ts";
-import { DamageError } from "../../ports/damage-error.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import type { KeyBounds } from "../backend/damaged-rows.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
+import { DamageError } from "../../lib/ports/damage-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { collectYoungAfter } from "../v8/young-collection.ts";
+import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 import { KEY_SUFFIX_BYTES, LeveldbCursor } from "./leveldb-cursor.ts";
 import { encodeLogRecord, LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 

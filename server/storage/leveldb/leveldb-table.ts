@@ -1,10 +1,10 @@
-import { overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
-import { VERIFY_STEP_BYTES } from "../../backend/verification.ts";
-import { compareBytes, concatBytes, equalBytes } from "../../base/bytes.ts";
-import { crc32c } from "../../base/crc32c.ts";
-import type { Damage } from "../../ports/damage-error.ts";
-import type { DiskFile } from "../../ports/disk.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import { overlaps, type DamagedRows, type KeyBounds } from "../backend/damaged-rows.ts";
+import { VERIFY_STEP_BYTES } from "../backend/verification.ts";
+import { compareBytes, concatBytes, equalBytes } from "../../lib/base/bytes.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
+import type { DiskFile } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { KEY_SUFFIX_BYTES, LeveldbCursor } from "./leveldb-cursor.ts";
 import { unmask } from "./leveldb-log.ts";

@@ -1,6 +1,6 @@
 /* oxlint-disable no-underscore-dangle -- abstract-leveldown uses these names for an implementation's methods */
 import type { LevelDown } from "leveldown";
-import type { StoreOperation } from "../../backend/store.ts";
+import type { StoreOperation } from "../backend/store.ts";
 
 /**
  * The internal methods of leveldown's chained batch. They bypass the check that allows a batch to be written only once.

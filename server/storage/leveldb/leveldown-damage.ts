@@ -1,8 +1,8 @@
 import * as fs from "node:fs/promises";
-import type { KeyBounds } from "../../backend/damaged-rows.ts";
-import { compareBytes } from "../../base/bytes.ts";
-import { messageOf } from "../../base/message-of.ts";
-import { DamageError, type Damage } from "../../ports/damage-error.ts";
+import type { KeyBounds } from "../backend/damaged-rows.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { KEY_SUFFIX_BYTES } from "./leveldb-cursor.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
 import { fileNumbers, numberedPath, readManifest, type Manifest, type TableFile } from "./leveldb-manifest.ts";

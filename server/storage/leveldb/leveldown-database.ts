@@ -1,6 +1,6 @@
 import type { LevelDown } from "leveldown";
-import { messageOf } from "../../base/message-of.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { loadLeveldown } from "./load-leveldown.ts";
 
 /**

@@ -1,11 +1,11 @@
 import type { LevelDownIterator } from "leveldown";
-import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
-import type { StoreRange, StoreRow, StoreScan } from "../../backend/store.ts";
-import { byteString, type ByteString } from "../../base/byte-string.ts";
-import { plainBytes } from "../../base/bytes.ts";
+import { ScanAbortedError } from "../backend/scan-aborted-error.ts";
+import type { StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
+import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
+import { plainBytes } from "../../lib/base/bytes.ts";
 import { callLeveldown } from "./leveldown-database.ts";
 import { RECORD_RANGE, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
-import { collectYoungAfter } from "../v8/young-collection.ts";
+import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 
 /**
  * A slice also ends once it has this many rows, which is the most that leveldown reads in one call. A slice of pointers

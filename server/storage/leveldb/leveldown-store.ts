@@ -1,13 +1,13 @@
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import type { LevelDown } from "leveldown";
-import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../backend/store.ts";
-import type { VerifyRange, VerifyStep } from "../../backend/verification.ts";
-import { bytesOf } from "../../base/byte-string.ts";
-import { asBuffer, plainBytes } from "../../base/bytes.ts";
-import { DamageError, unlessUnreadable, type Damage } from "../../ports/damage-error.ts";
-import { DiskError, noSpaceError, storeClosedError } from "../../ports/disk-error.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
+import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
+import { bytesOf } from "../../lib/base/byte-string.ts";
+import { asBuffer, plainBytes } from "../../lib/base/bytes.ts";
+import { DamageError, unlessUnreadable, type Damage } from "../../lib/ports/damage-error.ts";
+import { DiskError, noSpaceError, storeClosedError } from "../../lib/ports/disk-error.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { fileSize } from "../disk/file-stats.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { DatabaseHandle, LAST_KEY } from "./database-handle.ts";
@@ -19,7 +19,7 @@ import { prepareFiles } from "./prepare-files.ts";
 import { RoutineReopener } from "./routine-reopener.ts";
 import { storeOptions } from "./store-options.ts";
 import { RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
-import { collectYoungAfter } from "../v8/young-collection.ts";
+import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 import { LeveldownVerifier } from "./leveldown-verifier.ts";
 import { rejectDamagedTables, withRecoveryAdvice } from "./leveldown-damage.ts";
 import type { RowGuard, TableCheck } from "./row-guard.ts";
@@ -29,7 +29,7 @@ const SCAN_READ_AHEAD_BYTES = 256 * 1024;
 
 /**
  * A scan is aborted if its history (the undo log of rows that were replaced since it opened) grows beyond this size.
- * MVCC compactions wait for scans long before that point (`replica/store/compactor`).
+ * MVCC compactions wait for scans long before that point (`tasks/store/compactor`).
  */
 const MAX_HISTORY_BYTES = 128 * 1024 * 1024;
 

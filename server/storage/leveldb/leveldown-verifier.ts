@@ -1,6 +1,6 @@
-import type { VerifyPosition, VerifyStep } from "../../backend/verification.ts";
-import type { Damage } from "../../ports/damage-error.ts";
-import { DiskError } from "../../ports/disk-error.ts";
+import type { VerifyPosition, VerifyStep } from "../backend/verification.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { fileNumbers, manifestPath, numberedPath, readManifest, type TableFile } from "./leveldb-manifest.ts";
 import { readTable } from "./leveldb-table.ts";

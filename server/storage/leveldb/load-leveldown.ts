@@ -1,5 +1,5 @@
 import type { LevelDown } from "leveldown";
-import { messageOf } from "../../base/message-of.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
 
 /** The newest symbol versions that leveldown's binary for Linux on arm64 uses. A test reads them from that binary. */
 export const ARM64_MINIMUM = { glibc: "2.34", libstdcxx: "3.4.29" } as const;

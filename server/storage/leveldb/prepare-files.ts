@@ -1,8 +1,8 @@
 import { chown, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { writeDurableFile } from "../../files/durable-file.ts";
-import { DamageError } from "../../ports/damage-error.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { writeDurableFile } from "../disk/durable-file.ts";
+import { DamageError } from "../../lib/ports/damage-error.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
 import { borrowProcessLock } from "../disk/borrowed-lock.ts";
 import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";

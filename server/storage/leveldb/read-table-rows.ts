@@ -1,8 +1,8 @@
-import type { CopiedRows, DamagedRows } from "../../backend/damaged-rows.ts";
-import type { StoreOperation } from "../../backend/store.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import { correctFlippedBit, MAX_CORRECTED_BYTES } from "../../base/flipped-bit.ts";
-import type { Damage } from "../../ports/damage-error.ts";
+import type { CopiedRows, DamagedRows } from "../backend/damaged-rows.ts";
+import type { StoreOperation } from "../backend/store.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { correctFlippedBit, MAX_CORRECTED_BYTES } from "../../lib/base/flipped-bit.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 import { KEY_SUFFIX_BYTES } from "./leveldb-cursor.ts";
 import type { TableFile } from "./leveldb-manifest.ts";
 import { blockEntries, readTable } from "./leveldb-table.ts";

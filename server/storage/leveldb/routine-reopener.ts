@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import type { RowStore, StoreOperation } from "../../backend/store.ts";
-import { messageOf } from "../../base/message-of.ts";
-import { DamageError } from "../../ports/damage-error.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { after } from "../../timers/after.ts";
+import type { RowStore, StoreOperation } from "../backend/store.ts";
+import { messageOf } from "../../lib/base/message-of.ts";
+import { DamageError } from "../../lib/ports/damage-error.ts";
+import type { Logger } from "../../lib/ports/logger.ts";
+import { after } from "../../lib/timers/after.ts";
 import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { batchCost, type DatabaseHandle } from "./database-handle.ts";

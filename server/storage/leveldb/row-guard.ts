@@ -1,6 +1,6 @@
-import type { DamagedRows } from "../../backend/damaged-rows.ts";
-import type { ByteString } from "../../base/byte-string.ts";
-import type { Damage, DamageError } from "../../ports/damage-error.ts";
+import type { DamagedRows } from "../backend/damaged-rows.ts";
+import type { ByteString } from "../../lib/base/byte-string.ts";
+import type { Damage, DamageError } from "../../lib/ports/damage-error.ts";
 import type { Manifest } from "./leveldb-manifest.ts";
 
 /** Keeps reads away from damaged rows that have no checksums. Only a store that is being migrated needs one. */

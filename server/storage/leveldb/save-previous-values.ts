@@ -1,8 +1,8 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { LevelDown } from "leveldown";
-import type { StoreOperation } from "../../backend/store.ts";
-import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
-import { asBuffer, plainBytes } from "../../base/bytes.ts";
+import type { StoreOperation } from "../backend/store.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import { asBuffer, plainBytes } from "../../lib/base/bytes.ts";
 import { callLeveldown } from "./leveldown-database.ts";
 import { RECORD_RANGE, type ScanHistory } from "./scan-history.ts";
 

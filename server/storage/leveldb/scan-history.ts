@@ -1,7 +1,7 @@
-import { bucketRange } from "../../backend/buckets.ts";
-import type { StoreRange, StoreRow } from "../../backend/store.ts";
-import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
-import { SortedMap } from "../../base/sorted-map.ts";
+import { bucketRange } from "../backend/buckets.ts";
+import type { StoreRange, StoreRow } from "../backend/store.ts";
+import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
+import { SortedMap } from "../../lib/base/sorted-map.ts";
 
 /** The key range of the `key` bucket, whose rows are called records. Nearly all writes append to it. */
 export const RECORD_RANGE = {

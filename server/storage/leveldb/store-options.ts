@@ -1,5 +1,5 @@
-import { machineMemoryBytes } from "../machine-memory.ts";
-import { openFilesMax } from "../process-limits.ts";
+import { machineMemoryBytes } from "../../lib/system/machine-memory.ts";
+import { openFilesMax } from "../../lib/system/process-limits.ts";
 import type { DatabaseOptions } from "./leveldown-database.ts";
 
 const MIB = 1024 * 1024;

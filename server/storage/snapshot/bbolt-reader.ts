@@ -1,7 +1,7 @@
-import { must } from "../base/assert.ts";
-import { compareBytes } from "../base/bytes.ts";
-import { decodeUtf8 } from "../base/utf8-text.ts";
-import type { DiskFile } from "../ports/disk.ts";
+import { must } from "../../lib/base/assert.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import { decodeUtf8 } from "../../lib/base/utf8-text.ts";
+import type { DiskFile } from "../../lib/ports/disk.ts";
 import {
   BUCKET_FLAG,
   BUCKET_HEADER_BYTES,

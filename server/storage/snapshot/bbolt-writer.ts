@@ -1,5 +1,5 @@
-import { assert, must } from "../base/assert.ts";
-import { concatBytes } from "../base/bytes.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
 import {
   BUCKET_FLAG,
   BUCKET_HEADER_BYTES,

@@ -1,4 +1,4 @@
-import { assert } from "../base/assert.ts";
+import { assert } from "../../lib/base/assert.ts";
 import { PAGE_BYTES } from "./bbolt-format.ts";
 import { BboltWriter, encodeMetas, type DatabaseLayout } from "./bbolt-writer.ts";
 import { LayoutOverflowError } from "./reserved-layout.ts";

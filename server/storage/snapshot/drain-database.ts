@@ -1,4 +1,4 @@
-import type { DiskFile } from "../ports/disk.ts";
+import type { DiskFile } from "../../lib/ports/disk.ts";
 import { BboltReader } from "./bbolt-reader.ts";
 import { readDatabase, type SnapshotRow } from "./snapshot-file.ts";
 

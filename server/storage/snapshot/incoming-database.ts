@@ -1,6 +1,6 @@
 import { decodeRevision } from "../backend/revision.ts";
-import { compareBytes, plainBytes } from "../base/bytes.ts";
-import type { DiskFile } from "../ports/disk.ts";
+import { compareBytes, plainBytes } from "../../lib/base/bytes.ts";
+import type { DiskFile } from "../../lib/ports/disk.ts";
 import {
   decodeMeta,
   decodeStreamLayout,

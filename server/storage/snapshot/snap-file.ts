@@ -1,9 +1,9 @@
-import { crc32c } from "../base/crc32c.ts";
-import type { Index, Term } from "../base/ids.ts";
-import { readSnapshot, snapshotSize, writeSnapshot } from "../proto/raft-codec-snapshot.ts";
-import type { Snapshot } from "../proto/raft-message.ts";
-import { WireError } from "../proto/wire-error.ts";
-import { lengthDelimitedSize, varintSize, WireReader, WireWriter } from "../proto/wire.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import { readSnapshot, snapshotSize, writeSnapshot } from "../../lib/proto/raft-codec-snapshot.ts";
+import type { Snapshot } from "../../lib/proto/raft-message.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
+import { lengthDelimitedSize, varintSize, WireReader, WireWriter } from "../../lib/proto/wire.ts";
 
 /**
  * etcd up to 3.6 keeps its v2 store in `.snap` files. Each is a snappb.Snapshot: field 1 is the CRC-32C of field 2, which

@@ -1,15 +1,15 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { DamageError } from "../../ports/damage-error.ts";
+import { DamageError } from "../../lib/ports/damage-error.ts";
 import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
 import { isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
 import type { MemberStoreOptions } from "../leveldb/leveldown-store.ts";
-import { readDamagedRows } from "../migration/damaged-rows-file.ts";
-import { LinkedTables, replacedTables } from "../migration/linked-tables.ts";
-import type { UncheckedTables } from "../migration/store-migration.ts";
-import { guardUncheckedRows } from "../migration/unchecked-rows-guard.ts";
+import { readDamagedRows } from "../leveldb/migration/damaged-rows-file.ts";
+import { LinkedTables, replacedTables } from "../leveldb/migration/linked-tables.ts";
+import type { UncheckedTables } from "../leveldb/migration/store-migration.ts";
+import { guardUncheckedRows } from "../leveldb/migration/unchecked-rows-guard.ts";
 
 /** Exists while a member has the store open, and after a crash. */
 const IN_USE_FILE = "in-use";

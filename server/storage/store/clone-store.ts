@@ -1,9 +1,9 @@
 import * as fs from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { Store } from "../../backend/store.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import { FileTable } from "../../value-files/file-table.ts";
-import { valueFilePath } from "../../value-files/value-file-options.ts";
+import type { Store } from "../backend/store.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import { FileTable } from "../value-files/file-table.ts";
+import { valueFilePath } from "../value-files/value-file-options.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { beginCopy } from "../leveldb/begin-copy.ts";
 import { withValueFiles } from "./open-store.ts";

@@ -1,11 +1,11 @@
 import * as fs from "node:fs";
-import { Pins } from "../../base/pins.ts";
-import { storeClosedError } from "../../ports/disk-error.ts";
-import type { FileRange, RangeReader } from "../../ports/range-reader.ts";
-import { Semaphore } from "../../scheduling/semaphore.ts";
+import { Pins } from "../../lib/base/pins.ts";
+import { storeClosedError } from "../../lib/ports/disk-error.ts";
+import type { FileRange, RangeReader } from "../../lib/ports/range-reader.ts";
+import { Semaphore } from "../../lib/scheduling/semaphore.ts";
 import { isUnlinked } from "../disk/held-path.ts";
 import { callFs, readInto } from "../disk/node-disk.ts";
-import { collectYoungAfter } from "../v8/young-collection.ts";
+import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 import { ReadThread, type DescriptorRange } from "./read-thread.ts";
 
 /**

@@ -1,18 +1,18 @@
 import { join } from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
-import type { RowStore } from "../../backend/store.ts";
-import { assert } from "../../base/assert.ts";
-import { CheckedRows, hasRows, writeFirstGroups } from "../../checksums/checked-rows.ts";
-import { DEFAULT_GROUP_LIMITS } from "../../checksums/group-editor.ts";
-import { damagedDigestsError, firstGroups, readGroups, type RowGroups } from "../../checksums/row-groups.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
+import type { RowStore } from "../backend/store.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { CheckedRows, hasRows, writeFirstGroups } from "../checksums/checked-rows.ts";
+import { DEFAULT_GROUP_LIMITS } from "../checksums/group-editor.ts";
+import { damagedDigestsError, firstGroups, readGroups, type RowGroups } from "../checksums/row-groups.ts";
+import { writeDurableFile } from "../disk/durable-file.ts";
 import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
 import { openLeveldownStore, type MemberStoreOptions } from "../leveldb/leveldown-store.ts";
 import type { TableCheck } from "../leveldb/row-guard.ts";
-import { writeDamagedRows } from "../migration/damaged-rows-file.ts";
-import { LINKS_FOLDER } from "../migration/linked-tables.ts";
-import { StoreMigration, verifyRead, type UncheckedTables } from "../migration/store-migration.ts";
+import { writeDamagedRows } from "../leveldb/migration/damaged-rows-file.ts";
+import { LINKS_FOLDER } from "../leveldb/migration/linked-tables.ts";
+import { StoreMigration, verifyRead, type UncheckedTables } from "../leveldb/migration/store-migration.ts";
 import { checkForMember, checkForTool, markAsClosed, protectUncheckedRows } from "./check-tables.ts";
 
 /**

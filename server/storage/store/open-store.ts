@@ -1,16 +1,16 @@
 import { dirname, join } from "node:path";
-import { storeMethods } from "../../backend/store-methods.ts";
-import type { Store } from "../../backend/store.ts";
-import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
-import type { Disk } from "../../ports/disk.ts";
-import { DEFAULT_VALUE_FILE_LIMITS } from "../../value-files/value-file-options.ts";
-import { openValueFileStore } from "../../value-files/value-file-store.ts";
+import { storeMethods } from "../backend/store-methods.ts";
+import type { Store } from "../backend/store.ts";
+import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { DEFAULT_VALUE_FILE_LIMITS } from "../value-files/value-file-options.ts";
+import { openValueFileStore } from "../value-files/value-file-store.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { HeldPath } from "../disk/held-path.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { diskWithReserve, storeWithFreeSpaceCheck } from "../disk/reserved-space.ts";
 import type { MemberStoreOptions } from "../leveldb/leveldown-store.ts";
-import { machineMemoryBytes } from "../machine-memory.ts";
+import { machineMemoryBytes } from "../../lib/system/machine-memory.ts";
 import { NodeRangeReader } from "./node-range-reader.ts";
 import { openRows, type OpenRows, type OpenRowsOptions } from "./open-rows.ts";
 

@@ -1,7 +1,7 @@
 // The worker thread of `read-thread`: reads one batch of ranges per message, and posts their bytes back.
 import { readSync } from "node:fs";
 import { parentPort } from "node:worker_threads";
-import { must } from "../../base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 import type { ReadJob, ReadResult, ReadyMessage } from "./read-thread.ts";
 
 /**

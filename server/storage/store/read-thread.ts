@@ -1,8 +1,8 @@
 import type { Worker } from "node:worker_threads";
-import { Fifo } from "../../base/fifo.ts";
-import type { FileRange } from "../../ports/range-reader.ts";
-import { startWorker } from "../../threads/start-worker.ts";
-import { after, type RunningTimer } from "../../timers/after.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
+import type { FileRange } from "../../lib/ports/range-reader.ts";
+import { startWorker } from "../../lib/threads/start-worker.ts";
+import { after, type RunningTimer } from "../../lib/timers/after.ts";
 
 /** The worker allocates almost nothing in V8's heap. */
 const WORKER_LIMITS = { maxYoungGenerationSizeMb: 1 };

@@ -1,9 +1,9 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
 import type { RowStore, StoreOperation, StoreRow } from "../backend/store.ts";
 import { decodePointer, encodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
-import { equalBytes } from "../base/bytes.ts";
-import { unlessUnreadable } from "../ports/damage-error.ts";
-import { DiskError, storeClosedError } from "../ports/disk-error.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import { unlessUnreadable } from "../../lib/ports/damage-error.ts";
+import { DiskError, storeClosedError } from "../../lib/ports/disk-error.ts";
 import type { FileTable } from "./file-table.ts";
 import type { PointerCache } from "./pointer-cache.ts";
 import { isPointer, lookUpRows } from "./row-lookup.ts";

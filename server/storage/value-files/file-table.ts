@@ -1,10 +1,10 @@
 import { VALUE_FILES_PREFIX } from "../backend/buckets.ts";
 import { forEachRow } from "../backend/read-ahead.ts";
 import type { RowStore, StoreOperation } from "../backend/store.ts";
-import { readUint32, writeUint32 } from "../base/uint32.ts";
+import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 import type { ValuePointer } from "../backend/value-pointer.ts";
-import { assert, must } from "../base/assert.ts";
-import { compareBytes } from "../base/bytes.ts";
+import { assert, must } from "../../lib/base/assert.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
 
 /** The length of the two numbers with which the value of a row begins. */
 const COUNTS_BYTES = 8;

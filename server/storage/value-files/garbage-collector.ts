@@ -1,8 +1,8 @@
 import type { StoreRange } from "../backend/store.ts";
 import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
-import { compareBytes } from "../base/bytes.ts";
-import { isUnreadable, unlessUnreadable } from "../ports/damage-error.ts";
-import { DiskError, noSpaceError } from "../ports/disk-error.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import { isUnreadable, unlessUnreadable } from "../../lib/ports/damage-error.ts";
+import { DiskError, noSpaceError } from "../../lib/ports/disk-error.ts";
 import { chooseFiles, garbageToCollect, MIN_COLLECTED_SHARE } from "./choose-files.ts";
 import type { FileTable, ValueFile } from "./file-table.ts";
 import { RecordMover, type MovePass, type StoreComponents } from "./record-mover.ts";

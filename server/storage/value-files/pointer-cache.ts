@@ -1,7 +1,7 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
 import { REVISION_BYTES } from "../backend/revision.ts";
 import type { StoreOperation } from "../backend/store.ts";
-import { readUint32 } from "../base/uint32.ts";
+import { readUint32 } from "../../lib/base/uint32.ts";
 import { decodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
 
 /** The words of a slot: the revision, and then the pointer. A slot is empty if its file is 0. */

@@ -1,9 +1,9 @@
 import type { SurvivingRow } from "../backend/damaged-rows.ts";
 import type { StoreRow } from "../backend/store.ts";
 import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
-import { crc32c } from "../base/crc32c.ts";
-import { DiskError } from "../ports/disk-error.ts";
-import type { RangeReader } from "../ports/range-reader.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import type { RangeReader } from "../../lib/ports/range-reader.ts";
 import { valueFilePath } from "./value-file-options.ts";
 
 /** Reads the records of rows from a folder whose value files may be damaged. It changes nothing in the folder. */

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { DamageError, type Damage } from "../ports/damage-error.ts";
-import { DiskError } from "../ports/disk-error.ts";
-import type { Disk } from "../ports/disk.ts";
+import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
 import type { ValueFile } from "./file-table.ts";
 import { parseValueFileName, valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
 

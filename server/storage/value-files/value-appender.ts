@@ -1,6 +1,6 @@
 import type { ValuePointer } from "../backend/value-pointer.ts";
-import { crc32c } from "../base/crc32c.ts";
-import type { DiskFile } from "../ports/disk.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import type { DiskFile } from "../../lib/ports/disk.ts";
 import type { FileTable } from "./file-table.ts";
 import { valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
 

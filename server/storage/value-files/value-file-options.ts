@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
-import type { Disk } from "../ports/disk.ts";
-import type { RangeReader } from "../ports/range-reader.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import type { RangeReader } from "../../lib/ports/range-reader.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,7 +1,7 @@
 import type { RowStore, ScanOptions, Store, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
-import { Pins } from "../base/pins.ts";
-import type { Damage } from "../ports/damage-error.ts";
+import { Pins } from "../../lib/base/pins.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 import { BatchWriter } from "./batch-writer.ts";
 import { FileTable } from "./file-table.ts";
 import { GarbageCollector } from "./garbage-collector.ts";

@@ -1,9 +1,9 @@
 import { damageOfRow } from "../backend/damaged-rows.ts";
 import type { StoreRow } from "../backend/store.ts";
 import { decodePointer, type ValuePointer } from "../backend/value-pointer.ts";
-import { crc32c } from "../base/crc32c.ts";
-import { DamageError, type Damage } from "../ports/damage-error.ts";
-import { DiskError } from "../ports/disk-error.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
 
 /** A lookup merges only reads that nearly touch, because its caller may keep the records and with them the gaps. */

@@ -4,8 +4,8 @@ import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
 import type { StoreRange, StoreRow } from "../backend/store.ts";
 import { isPointerRow } from "../backend/value-pointer.ts";
 import { VERIFY_STEP_BYTES, type VerifyRange, type VerifyStep } from "../backend/verification.ts";
-import { concatBytes } from "../base/bytes.ts";
-import type { Damage } from "../ports/damage-error.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 import type { StoreComponents } from "./record-mover.ts";
 import { resolvedBytes, takeRows } from "./value-scan.ts";
 

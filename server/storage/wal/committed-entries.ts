@@ -1,5 +1,5 @@
-import type { Index } from "../base/ids.ts";
-import type { Entry } from "../proto/raft-message.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 import type { WalSnapshot } from "./record.ts";
 import type { WalItem } from "./wal-contents.ts";
 

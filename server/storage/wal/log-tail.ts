@@ -1,6 +1,6 @@
-import type { Index, Term } from "../base/ids.ts";
-import type { Disk } from "../ports/disk.ts";
-import type { Entry, HardState } from "../proto/raft-message.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import type { Entry, HardState } from "../../lib/proto/raft-message.ts";
 import { RecordWriter, type WalSnapshot } from "./record.ts";
 import { replaySegments } from "./replay.ts";
 import { SEGMENT_BYTES } from "./wal.ts";

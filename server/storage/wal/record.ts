@@ -1,10 +1,10 @@
-import { assert } from "../base/assert.ts";
-import { crc32c } from "../base/crc32c.ts";
-import type { Index, Term } from "../base/ids.ts";
-import { decodeConfState, encodeConfState } from "../proto/raft-codec-snapshot.ts";
-import { encodeHardState, entrySize, writeEntry } from "../proto/raft-codec.ts";
-import type { ConfState, Entry, HardState } from "../proto/raft-message.ts";
-import { varintSize, WireReader, WireWriter } from "../proto/wire.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import { decodeConfState, encodeConfState } from "../../lib/proto/raft-codec-snapshot.ts";
+import { encodeHardState, entrySize, writeEntry } from "../../lib/proto/raft-codec.ts";
+import type { ConfState, Entry, HardState } from "../../lib/proto/raft-message.ts";
+import { varintSize, WireReader, WireWriter } from "../../lib/proto/wire.ts";
 
 /**
  * The record types of etcd's WAL.

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { isZero, plainBytes } from "../base/bytes.ts";
-import { crc32c } from "../base/crc32c.ts";
-import type { Disk, DiskFile } from "../ports/disk.ts";
-import { WireError } from "../proto/wire-error.ts";
+import { isZero, plainBytes } from "../../lib/base/bytes.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
 import { decodeRecord, FRAME_HEADER_BYTES, frameSize, RecordType, type WalRecord } from "./record.ts";
 import type { SegmentName } from "./segment-name.ts";
 import { WalError } from "./wal-error.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { must } from "../base/assert.ts";
-import type { Index } from "../base/ids.ts";
-import type { Disk, DiskFile } from "../ports/disk.ts";
-import { DiskError } from "../ports/disk-error.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 import { parseSegmentNames, segmentsFrom, type SegmentName } from "./segment-name.ts";
 import { WalError } from "./wal-error.ts";
 

@@ -1,4 +1,4 @@
-import type { Index } from "../base/ids.ts";
+import type { Index } from "../../lib/base/ids.ts";
 
 /** A segment's file name, its sequence number, and the index of the first entry that it may hold. */
 export interface SegmentName {

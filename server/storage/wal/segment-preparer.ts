@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import type { Disk, DiskFile } from "../ports/disk.ts";
-import { DiskError } from "../ports/disk-error.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
 
 /** The temporary name of the next segment. WAL readers ignore files with this extension. */
 export const PREPARED_FILE = "0.tmp";

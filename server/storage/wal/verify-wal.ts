@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import type { Damage } from "../ports/damage-error.ts";
-import type { Disk } from "../ports/disk.ts";
-import { DiskError } from "../ports/disk-error.ts";
-import { fileMethods } from "../ports/file-methods.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import { fileMethods } from "../../lib/ports/file-methods.ts";
 import { replaySegment } from "./replay.ts";
 import { parseSegmentNames } from "./segment-name.ts";
 import { decodeItem } from "./wal-contents.ts";

@@ -1,10 +1,10 @@
-import { assert } from "../base/assert.ts";
-import { equalBytes } from "../base/bytes.ts";
-import type { Index, Term } from "../base/ids.ts";
-import type { Disk } from "../ports/disk.ts";
-import { decodeEntry, decodeHardState, encodeHardState } from "../proto/raft-codec.ts";
-import type { Entry, HardState } from "../proto/raft-message.ts";
-import { WireError } from "../proto/wire-error.ts";
+import { assert } from "../../lib/base/assert.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
+import type { Index, Term } from "../../lib/base/ids.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import { decodeEntry, decodeHardState, encodeHardState } from "../../lib/proto/raft-codec.ts";
+import type { Entry, HardState } from "../../lib/proto/raft-message.ts";
+import { WireError } from "../../lib/proto/wire-error.ts";
 import { decodeWalSnapshot, RecordType, type WalRecord, type WalSnapshot } from "./record.ts";
 import { type LogEnd, replaySegments } from "./replay.ts";
 import { type SegmentName, parseSegmentNames, segmentsFrom } from "./segment-name.ts";

@@ -1,5 +1,5 @@
-import type { Index } from "../base/ids.ts";
-import type { Entry } from "../proto/raft-message.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Entry } from "../../lib/proto/raft-message.ts";
 import { CommittedEntries } from "./committed-entries.ts";
 import { replaySegment, type RecordVisitor } from "./replay.ts";
 import type { SegmentFiles } from "./segment-files.ts";

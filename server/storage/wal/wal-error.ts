@@ -1,5 +1,5 @@
-import { ExplainedError } from "../base/explained-error.ts";
-import type { Damage } from "../ports/damage-error.ts";
+import { ExplainedError } from "../../lib/base/explained-error.ts";
+import type { Damage } from "../../lib/ports/damage-error.ts";
 
 /**
  * Thrown when the write-ahead log is unusable. It carries the file and offset of the problem. No files have been

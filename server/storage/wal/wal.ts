@@ -1,9 +1,9 @@
 import { dirname, join } from "node:path";
-import { must } from "../base/assert.ts";
-import { isZero } from "../base/bytes.ts";
-import type { Index } from "../base/ids.ts";
-import type { Disk, DiskFile } from "../ports/disk.ts";
-import type { Entry, HardState } from "../proto/raft-message.ts";
+import { must } from "../../lib/base/assert.ts";
+import { isZero } from "../../lib/base/bytes.ts";
+import type { Index } from "../../lib/base/ids.ts";
+import type { Disk, DiskFile } from "../../lib/ports/disk.ts";
+import type { Entry, HardState } from "../../lib/proto/raft-message.ts";
 import { RecordWriter, type WalSnapshot } from "./record.ts";
 import { type LogEnd, replaySegments } from "./replay.ts";
 import { SegmentFiles } from "./segment-files.ts";

@@ -1,5 +1,5 @@
-import { must } from "../../../server/base/assert.ts";
-import { seededRandom } from "../../../server/base/prng.ts";
+import { must } from "../../../server/lib/base/assert.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
 import type { KubeApi, KubeObject } from "../../suites/control-plane/kube-api.ts";
 import { ResourceWatcher } from "../../suites/control-plane/resource-watcher.ts";
 import { WATCHED_RESOURCES } from "../../suites/control-plane/watched-resources.ts";

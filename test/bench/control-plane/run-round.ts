@@ -1,4 +1,4 @@
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { STORE_FLAGS } from "../../suites/control-plane/start-control-plane.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";

@@ -1,4 +1,4 @@
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { deploymentBody } from "../../suites/control-plane/deployment-body.ts";
 import type { KubeApi } from "../../suites/control-plane/kube-api.ts";
 import { SimulatedNodes } from "../../suites/control-plane/simulated-nodes.ts";

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { processMemory } from "../../support/processes/process-stats.ts";
 import { readCpu } from "../shared/cpu-meter.ts";

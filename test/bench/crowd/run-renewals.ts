@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";

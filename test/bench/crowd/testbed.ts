@@ -1,4 +1,4 @@
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";

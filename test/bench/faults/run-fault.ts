@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { FaultMachines } from "../../support/faults/fault-machines.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";

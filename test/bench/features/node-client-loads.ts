@@ -1,5 +1,5 @@
 import { deepStrictEqual, ok, strictEqual } from "node:assert";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import type { Entry } from "../../../server/client/entry.ts";
 import { acquireLock } from "../../../server/client/lock.ts";
 import type { Feature } from "./feature.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { LoggedProcess } from "../../support/processes/logged-process.ts";

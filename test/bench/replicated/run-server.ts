@@ -1,7 +1,7 @@
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { must } from "../../../server/base/assert.ts";
-import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { must } from "../../../server/lib/base/assert.ts";
+import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { metricSum, waitUntilLevel } from "../../support/members/follower-progress.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";

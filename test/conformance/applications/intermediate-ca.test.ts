@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { CA_LIFETIME_MS, DAY_MS } from "../../../operator/plan/tls/certificate-lifetime.ts";
 import { copyProvidedCA, isCopyOfProvidedCA } from "../../../operator/certificates/provided-ca.ts";
 import { secretData, type SecretData } from "../../../operator/certificates/secret-data.ts";
-import { issueCertificate, type IssuedCertificate } from "../../../server/host/x509/issue-certificate.ts";
+import { issueCertificate, type IssuedCertificate } from "../../../server/security/x509/issue-certificate.ts";
 import { etcdBinary } from "../../support/members/etcd-binaries.ts";
 import { mountedSecret } from "../../support/kubernetes/mounted-secret.ts";
 import { clientWith, securedMember } from "../../support/members/secured-member.ts";

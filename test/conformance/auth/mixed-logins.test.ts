@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Cluster as Members } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster as Members } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { ensureReleaseBuilt, BUILD_TIMEOUT_MS, releaseFolder } from "../../integration/promises/built-release.ts";
 import { LAST_RELEASE } from "../../integration/promises/releases.ts";
 import { details } from "../../support/clients/etcd-client.ts";

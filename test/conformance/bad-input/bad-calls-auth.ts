@@ -1,4 +1,4 @@
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 

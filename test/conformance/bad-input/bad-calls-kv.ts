@@ -4,7 +4,7 @@ import {
   Compare_CompareTarget as Target,
   KV,
   type RequestOpSchema,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 

@@ -1,5 +1,5 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Watch, type WatchCreateRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { Watch, type WatchCreateRequestSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 

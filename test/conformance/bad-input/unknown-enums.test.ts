@@ -5,8 +5,8 @@ import {
   KV,
   Maintenance,
   type AlarmType,
-} from "../../../server/proto/gen/rpc_pb.js";
-import { Code } from "../../../server/rpc/status.ts";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Code } from "../../../server/lib/rpc/status.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { runBadCalls } from "./run-bad-calls.ts";

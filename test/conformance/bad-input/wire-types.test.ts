@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
-import { Code } from "../../../server/rpc/status.ts";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Code } from "../../../server/lib/rpc/status.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { runBadCalls } from "./run-bad-calls.ts";

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, beforeAll, test } from "vitest";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { etcdctlBinary } from "../../../tools/programs/etcd-binaries.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { Cluster } from "../../support/members/cluster.ts";

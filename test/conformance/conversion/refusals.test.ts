@@ -3,11 +3,11 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, truncateSync, wri
 import { join } from "node:path";
 import { assert, expect, test } from "vitest";
 import { loadMemberConfig } from "../../../server/cli/load-member-config.ts";
-import { stagedPaths } from "../../../server/data-dir/conversion/staged-files.ts";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
-import { surveyWal } from "../../../server/data-dir/wal-survey.ts";
-import { lockEtcdSegment } from "../../../server/host/disk/etcd-segment-lock.ts";
-import { checkDataDir } from "../../../server/main/conversion/check-data-dir.ts";
+import { stagedPaths } from "../../../server/member/data-dir/conversion/staged-files.ts";
+import { dataFolder } from "../../../server/member/data-dir/data-folder.ts";
+import { surveyWal } from "../../../server/member/data-dir/wal-survey.ts";
+import { lockEtcdSegment } from "../../../server/storage/disk/etcd-segment-lock.ts";
+import { checkDataDir } from "../../../server/process/lifecycle/conversion/check-data-dir.ts";
 import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { fillKeys } from "../../support/clients/fill-keys.ts";
 import { forAll } from "../../support/harness/lifetime.ts";

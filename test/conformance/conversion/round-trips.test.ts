@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { chownSync, cpSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { etcdutl37 } from "../../../tools/programs/etcd-binaries.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";

@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { hasRequest } from "../../../server/proto/entry-request.ts";
-import { InternalRaftRequestSchema, type InternalRaftRequest } from "../../../server/proto/gen/raft_internal_pb.js";
-import { Auth, KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
-import { readWal } from "../../../server/wal/wal-contents.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import { hasRequest } from "../../../server/lib/proto/entry-request.ts";
+import { InternalRaftRequestSchema, type InternalRaftRequest } from "../../../server/lib/proto/gen/raft_internal_pb.js";
+import { Auth, KV, Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { readWal } from "../../../server/storage/wal/wal-contents.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
 import { OpenSessions } from "../../support/clients/open-sessions.ts";

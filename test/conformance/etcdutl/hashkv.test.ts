@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../server/base/prng.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
 import { Client } from "../../../server/client/client.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startEtcd, startKvorum } from "../../support/members/start-members.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../server/base/prng.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";

@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { clientTls, type TlsConnect } from "../../../server/host/tls/tls-files.ts";
+import { clientTls, type TlsConnect } from "../../../server/security/tls/tls-files.ts";
 import {
   CERTIFICATE_CASES,
   privateKeyPem,

@@ -1,6 +1,6 @@
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import { Auth } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

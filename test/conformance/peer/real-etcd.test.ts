@@ -1,24 +1,24 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { must } from "../../../server/base/assert.ts";
-import { nodeClock } from "../../../server/host/node-clock.ts";
-import { ensureSelfSignedCertificate } from "../../../server/host/x509/self-signed.ts";
-import { clientTls } from "../../../server/host/tls/tls-files.ts";
+import { must } from "../../../server/lib/base/assert.ts";
+import { nodeClock } from "../../../server/lib/system/node-clock.ts";
+import { ensureSelfSignedCertificate } from "../../../server/security/x509/self-signed.ts";
+import { clientTls } from "../../../server/security/tls/tls-files.ts";
 import { ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import { serverOptions } from "../../support/tls/tls-port.ts";
-import { memberId } from "../../../server/data-dir/bootstrap/member-id.ts";
-import { decodeConfChange } from "../../../server/proto/raft-codec-confchange.ts";
+import { memberId } from "../../../server/member/data-dir/bootstrap/member-id.ts";
+import { decodeConfChange } from "../../../server/lib/proto/raft-codec-confchange.ts";
 import {
   ConfChangeType,
   EntryType,
   MessageType,
   type Entry,
   type Message,
-} from "../../../server/proto/raft-message.ts";
-import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
-import { entryOfConfChange, leaveJointChange } from "../../../server/raft/conf-change.ts";
-import { PeerClient, type PeerTls } from "../../../server/transport/peer-client.ts";
-import { peerCalls } from "../../../server/transport/peer-calls.ts";
+} from "../../../server/lib/proto/raft-message.ts";
+import { InternalRaftRequestSchema } from "../../../server/lib/proto/gen/raft_internal_pb.js";
+import { entryOfConfChange, leaveJointChange } from "../../../server/consensus/raft/conf-change.ts";
+import { PeerClient, type PeerTls } from "../../../server/consensus/transport/peer-client.ts";
+import { peerCalls } from "../../../server/consensus/transport/peer-calls.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import {
   message,

@@ -5,9 +5,9 @@ import { checkSourceTls } from "../../../operator/controllers/cluster/takeover/c
 import { opensPeerPort } from "../../../operator/controllers/user/opens-peer-port.ts";
 import { probeTls } from "../../../operator/etcd/probe-tls.ts";
 import { clusterCertificates } from "../../../operator/resources/tls/cluster-certificates.ts";
-import { issueCertificate } from "../../../server/host/x509/issue-certificate.ts";
+import { issueCertificate } from "../../../server/security/x509/issue-certificate.ts";
 import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import { peerChecker } from "../../../server/main/pod/peer-checks.ts";
+import { peerChecker } from "../../../server/process/pod/peer-checks.ts";
 import { etcdCluster, etcdUser } from "../../support/operator/operator-objects.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { createSourceCA, issueFrom, tlsSecretData } from "../../support/tls/source-certificates.ts";

@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { RESOLVE_EVERY_MS } from "../../../server/proxy/tcp/remote-resolver.ts";
+import { RESOLVE_EVERY_MS } from "../../../server/api/proxy/tcp/remote-resolver.ts";
 import { CLIENTS, type RoutedNetwork } from "../../support/faults/routed-network.ts";
 import { checkFigure } from "../../support/harness/check-figure.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";

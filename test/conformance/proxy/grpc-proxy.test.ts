@@ -6,7 +6,7 @@ import {
   CompareSchema,
   TxnRequestSchema,
   WatchCreateRequest_FilterType as FilterType,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";

@@ -1,6 +1,6 @@
 import { onTestFinished } from "vitest";
 import type { Client } from "../../../server/client/client.ts";
-import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
+import type { WatchResponse } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { comparable } from "./comparable.ts";
 

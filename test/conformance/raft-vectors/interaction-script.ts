@@ -1,4 +1,4 @@
-import { MessageType } from "../../../server/proto/raft-message.ts";
+import { MessageType } from "../../../server/lib/proto/raft-message.ts";
 import { type Directive, argumentValues } from "../../support/harness/data-driven.ts";
 import { Interaction } from "./interaction.ts";
 import { addNodes, proposeConfChange } from "./interaction-arguments.ts";

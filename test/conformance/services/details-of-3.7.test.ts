@@ -2,7 +2,7 @@ import { connect, constants } from "node:http2";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Lease, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { run } from "../../support/members/etcd-binaries.ts";

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { RpcError } from "../../../server/rpc/status.ts";
+import { RpcError } from "../../../server/lib/rpc/status.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
+import { Membership } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";

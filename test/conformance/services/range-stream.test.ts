@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { Auth, KV, type RangeResponse } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth, KV, type RangeResponse } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";

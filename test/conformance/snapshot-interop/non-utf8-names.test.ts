@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { Auth } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { initialClusterFlag, type Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";

@@ -1,9 +1,9 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { readDatabase, snapshotStatus, verifyTrailer } from "../../../server/snapshot/snapshot-file.ts";
-import type { RowBatches } from "../../../server/snapshot/database-stream.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import { readDatabase, snapshotStatus, verifyTrailer } from "../../../server/storage/snapshot/snapshot-file.ts";
+import type { RowBatches } from "../../../server/storage/snapshot/database-stream.ts";
 import { etcdBinary, run } from "../../support/members/etcd-binaries.ts";
 import { startEtcd } from "../../support/members/start-members.ts";
 import { goldenPath } from "../../support/harness/golden.ts";

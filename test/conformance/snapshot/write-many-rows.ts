@@ -1,6 +1,6 @@
 import { readFileSync, writeSync } from "node:fs";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import type { SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import type { SnapshotRow } from "../../../server/storage/snapshot/snapshot-file.ts";
 import { ETCD_BUCKETS, metaRows, putRow } from "../../support/storage/snapshot-rows.ts";
 import { appendTrailer, writeDatabase } from "../../support/storage/write-database.ts";
 

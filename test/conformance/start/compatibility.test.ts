@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { connect, type Settings } from "node:http2";
 import { Client as GrpcClient, credentials, type ServiceError } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import type { Compatibility } from "../../../server/base/compatibility.ts";
+import type { Compatibility } from "../../../server/lib/base/compatibility.ts";
 import { Client } from "../../../server/client/client.ts";
 import {
   AlarmRequest_AlarmAction,
@@ -11,7 +11,7 @@ import {
   DowngradeRequest_DowngradeAction as Action,
   Maintenance,
   RangeRequest_SortTarget,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { TestCA } from "../../support/tls/certificates.ts";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { comparableResponse } from "../../support/clients/comparable-responses.ts";

@@ -8,8 +8,8 @@ import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { ANY_PORTS, folderContents, runUntilExit } from "../../support/members/refused-start.ts";
 import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
+import { dataFolder } from "../../../server/member/data-dir/data-folder.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
 import { toOlderFormat } from "../../support/storage/older-format.ts";
 
 const GET_KEY_ARGS = ["get", "key", "--print-value-only"];

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { Auth, Compare_CompareTarget, KV } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth, Compare_CompareTarget, KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import type { LogRow } from "../../support/members/flag-row.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
-import { goDurationMs } from "../../../server/base/go-duration.ts";
-import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { goDurationMs } from "../../../server/lib/base/go-duration.ts";
+import { KV, Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

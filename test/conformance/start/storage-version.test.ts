@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { InternalRaftRequestSchema } from "../../../server/proto/gen/raft_internal_pb.js";
-import { encodeMessage } from "../../../server/proto/raft-codec.ts";
-import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
-import { raftHeaders } from "../../../server/transport/network-identity.ts";
+import { InternalRaftRequestSchema } from "../../../server/lib/proto/gen/raft_internal_pb.js";
+import { encodeMessage } from "../../../server/lib/proto/raft-codec.ts";
+import { EntryType, MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { raftHeaders } from "../../../server/consensus/transport/network-identity.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { message } from "../../support/network/peer-member.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

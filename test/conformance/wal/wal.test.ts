@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { readWal } from "../../../server/wal/wal-contents.ts";
-import { Wal } from "../../../server/wal/wal.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import { readWal } from "../../../server/storage/wal/wal-contents.ts";
+import { Wal } from "../../../server/storage/wal/wal.ts";
 import { runGo } from "../../../tools/programs/run-go.ts";
 import { run } from "../../support/members/etcd-binaries.ts";
 import { startEtcd } from "../../support/members/start-members.ts";

@@ -1,4 +1,4 @@
-import { KVORUM_VERSION } from "../../../server/base/versions.ts";
+import { KVORUM_VERSION } from "../../../server/lib/base/versions.ts";
 import { buildImageForKubeadm, rootCommandImage } from "../../../tools/kubernetes/cluster.ts";
 import { kubeadmTag, type Mode } from "../../../tools/release/kubeadm-image.ts";
 import { pageCommands } from "../../support/docs/page-commands.ts";

@@ -1,4 +1,4 @@
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import { resumeArchiver, stopArchiver, waitForSchedule, waitUntilArchiving } from "../harness/archiver.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";

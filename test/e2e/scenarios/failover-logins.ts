@@ -1,7 +1,7 @@
 import { findCondition } from "../../../operator/types/condition.ts";
 import { certificateSecretName } from "../../../operator/types/names.ts";
 import { Client } from "../../../server/client/client.ts";
-import { AlarmRequest_AlarmAction, AlarmType } from "../../../server/proto/gen/rpc_pb.js";
+import { AlarmRequest_AlarmAction, AlarmType } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { loadImage } from "../../../tools/kubernetes/cluster.ts";
 import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
 import { BEFORE_FORMAT_4 } from "../../integration/promises/releases.ts";

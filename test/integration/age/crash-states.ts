@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { systemCalls } from "../../support/processes/system-calls.ts";
 
 /** The arguments with which strace records what `crashStates` needs. */

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Auth, KV, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth, KV, Watch } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { Connection } from "../../support/clients/raw-connection.ts";

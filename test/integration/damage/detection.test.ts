@@ -1,8 +1,8 @@
 import { rmSync, truncateSync } from "node:fs";
 import { expect, test, type TestContext } from "vitest";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { Client } from "../../../server/client/client.ts";
-import { Compare_CompareTarget as CompareTarget, KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Compare_CompareTarget as CompareTarget, KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { filesEndingWith, findText, flipBit } from "../../support/storage/damaged-files.ts";

@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test, type TestContext } from "vitest";
-import { Auth, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth, Lease, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

@@ -1,8 +1,8 @@
 import { copyFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
-import { must } from "../../../server/base/assert.ts";
-import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { must } from "../../../server/lib/base/assert.ts";
+import { Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { filesEndingWith, findText } from "../../support/storage/damaged-files.ts";
 import { LoneMember } from "./lone-member.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { damagedCluster, swapFirstKey, valueOf } from "../../support/members/damaged-cluster.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
 import { damagedCluster, swapAndForget, swapFirstKey } from "../../support/members/damaged-cluster.ts";

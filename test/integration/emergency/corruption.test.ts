@@ -4,7 +4,7 @@ import {
   AlarmType,
   KV,
   Maintenance,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { damageStore } from "../../support/storage/damaged-store.ts";
 import { bytes, details } from "../../support/clients/etcd-client.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ENTRY_PREFIX } from "../../../server/transport/peer-paths.ts";
+import { ENTRY_PREFIX } from "../../../server/consensus/transport/peer-paths.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { details } from "../../support/clients/etcd-client.ts";

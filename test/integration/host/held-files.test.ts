@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { HeldFiles, type HeldFilesOptions } from "../../../server/host/leveldb/held-files.ts";
+import { HeldFiles, type HeldFilesOptions } from "../../../server/storage/leveldb/held-files.ts";
 import { openFilesIn } from "../../support/processes/open-files.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 

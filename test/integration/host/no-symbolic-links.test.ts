@@ -1,9 +1,9 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { manifestPath } from "../../../server/host/leveldb/leveldb-manifest.ts";
-import { openLeveldownStore } from "../../../server/host/leveldb/leveldown-store.ts";
-import { MAX_UNTRIMMED_BYTES } from "../../../server/host/leveldb/prepare-files.ts";
+import { manifestPath } from "../../../server/storage/leveldb/leveldb-manifest.ts";
+import { openLeveldownStore } from "../../../server/storage/leveldb/leveldown-store.ts";
+import { MAX_UNTRIMMED_BYTES } from "../../../server/storage/leveldb/prepare-files.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { ageStore } from "../../support/storage/aged-store.ts";
 

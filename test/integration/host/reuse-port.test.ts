@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { SharedListener } from "../../../server/grpc/listener/shared-listener.ts";
+import { SharedListener } from "../../../server/api/grpc/listener/shared-listener.ts";
 import { strictGuard } from "../../support/harness/strict-guard.ts";
 
 async function listen(port: number, reusePort: boolean): Promise<SharedListener> {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { DowngradeRequest_DowngradeAction as Action, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { POLL_INTERVAL_MS } from "../../../server/replica/members/version-monitor.ts";
+import { DowngradeRequest_DowngradeAction as Action, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { POLL_INTERVAL_MS } from "../../../server/member/tasks/members/version-monitor.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

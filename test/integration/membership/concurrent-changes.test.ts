@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Cluster as ClusterService, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";

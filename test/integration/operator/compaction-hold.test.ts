@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { fetchIdentity } from "../../../operator/etcd/identity.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { makeLeader } from "../../support/members/leadership.ts";
 import { PermitSigner } from "../../support/operator/permit-signer.ts";
 import type { Pod } from "../../support/operator/pod.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { createVolumeSnapshot } from "../../../operator/backup/snapshot/volume-snapshot.ts";
 import { fetchIdentity } from "../../../operator/etcd/identity.ts";
-import { Cluster } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { testJobDependencies } from "../../support/backup/test-job-dependencies.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { seriesValue } from "../../../operator/types/metrics-text.ts";
-import { Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";

@@ -1,7 +1,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { KV, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Watch } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import {

@@ -4,8 +4,8 @@ import { connect, type ClientHttp2Session, type ClientHttp2Stream, type Incoming
 import { json } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { messagePrefix, PREFIX_BYTES } from "../../../server/grpc/message-reader.ts";
-import { KV, Lease, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { messagePrefix, PREFIX_BYTES } from "../../../server/api/grpc/message-reader.ts";
+import { KV, Lease, Watch } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { startProxy } from "../../conformance/proxy/running-proxy.ts";
 import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";

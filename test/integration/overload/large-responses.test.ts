@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { Connection } from "../../support/clients/raw-connection.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { KV, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Maintenance, Watch } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

@@ -6,11 +6,18 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { create, fromJson, toJson } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../server/base/prng.ts";
-import { GATEWAY_ROUTES } from "../../../server/gateway/gateway-routes.ts";
-import { Auth, Cluster as ClusterService, KV, Lease, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
-import { Election } from "../../../server/proto/gen/v3election_pb.js";
-import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
+import { GATEWAY_ROUTES } from "../../../server/api/gateway/gateway-routes.ts";
+import {
+  Auth,
+  Cluster as ClusterService,
+  KV,
+  Lease,
+  Maintenance,
+  Watch,
+} from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Election } from "../../../server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "../../../server/lib/proto/gen/v3lock_pb.js";
 import { TestCA } from "../../support/tls/certificates.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";

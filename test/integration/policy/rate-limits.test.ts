@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { Client, Code, type ClientOptions, type RpcError } from "../../../server/client/client.ts";
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
-import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
+import type { WatchResponse } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { atEnd, forAll, withCleanups } from "../../support/harness/lifetime.ts";

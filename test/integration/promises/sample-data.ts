@@ -1,5 +1,5 @@
 import { toJson } from "@bufbuild/protobuf";
-import { Auth, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth, KV, Lease, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { EtcdClient } from "../../support/clients/etcd-client.ts";
 
 const TIMEOUT_MS = 60_000;

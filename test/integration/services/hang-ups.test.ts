@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { sampleLines } from "../../../operator/types/metrics-text.ts";
-import { seededRandom } from "../../../server/base/prng.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
 import { openFiles } from "../../support/processes/open-files.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startKvorum } from "../../support/members/start-members.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import type { WatchResponse } from "../../../server/proto/gen/rpc_pb.js";
+import type { WatchResponse } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";

@@ -4,7 +4,7 @@ import { gunzipSync } from "node:zlib";
 import { Profile } from "pprof-format";
 import { expect, test } from "vitest";
 import type { EtcdClient } from "../../support/clients/etcd-client.ts";
-import { Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { serverBinary } from "../../support/members/server-binary.ts";
 import { startCluster } from "../../support/members/start-members.ts";
 import { freePorts } from "../../support/network/free-ports.ts";

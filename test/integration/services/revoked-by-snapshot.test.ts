@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { Auth } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { enableAuthentication, TOKEN_KINDS, tokenFlags } from "../../support/members/authentication.ts";
 import { makeLeader } from "../../support/members/leadership.ts";

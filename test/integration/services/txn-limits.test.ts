@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { KV, type TxnRequestSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, type TxnRequestSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import { startProxy } from "../../conformance/proxy/running-proxy.ts";
 import { bytes, details, EtcdClient } from "../../support/clients/etcd-client.ts";

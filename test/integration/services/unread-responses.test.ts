@@ -8,7 +8,7 @@ import {
   WatchProgressRequestSchema,
   WatchRequestSchema,
   type WatchRequest,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { startKvorum } from "../../support/members/start-members.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { takeBackup } from "../../../operator/backup/operations/take-backup.ts";
 import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { testJobDependencies } from "../../support/backup/test-job-dependencies.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

@@ -1,6 +1,6 @@
 import { cpSync, rmSync } from "node:fs";
 import { expect, test } from "vitest";
-import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import type { Pod } from "../../support/operator/pod.ts";

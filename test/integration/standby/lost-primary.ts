@@ -1,9 +1,9 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
-import { newestStoreFolder } from "../../../server/data-dir/store/store-folders.ts";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { Auth, KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { dataFolder } from "../../../server/member/data-dir/data-folder.ts";
+import { newestStoreFolder } from "../../../server/member/data-dir/store/store-folders.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import { Auth, KV, Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import type { Pod } from "../../support/operator/pod.ts";
 import { localKeys, Site } from "./sites.ts";

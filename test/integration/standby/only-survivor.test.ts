@@ -1,8 +1,8 @@
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { Membership } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { kvorumTool } from "../../support/members/kvorum-tool.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { MemberStep } from "../../../server/main/pod/member-run.ts";
-import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
+import type { MemberStep } from "../../../server/process/pod/member-run.ts";
+import { Membership } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
@@ -11,7 +11,7 @@ import {
   KV,
   Lease,
   Maintenance,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { hashAgreement } from "../../support/clients/hash-agreement.ts";
 import { freePorts } from "../../support/network/free-ports.ts";

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { Client } from "../../../server/client/client.ts";
 import { ManualOperator } from "../../support/operator/manual-operator.ts";
 import { kvorumCommand, Pod } from "../../support/operator/pod.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { renderPolicyFile } from "../../../operator/types/cluster/policy-file.ts";
 import { POLICY_FILE_KEY, POLICY_FILE_VARIABLE } from "../../../operator/types/names.ts";
-import { LIMIT_NAMES } from "../../../server/policy/policy.ts";
+import { LIMIT_NAMES } from "../../../server/state/policy/policy.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { ManualOperator } from "../../support/operator/manual-operator.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";

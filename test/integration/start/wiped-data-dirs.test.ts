@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { startAll, type Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

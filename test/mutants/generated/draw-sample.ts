@@ -5,8 +5,10 @@ import { findSites, shortHash, type Mutation, type Site, type Span } from "./fin
 
 /** The modules that guard data and access. */
 export const GUARDED_MODULES: readonly string[] = [
-  ...["raft", "wal", "consensus", "replica", "apply", "mvcc", "lease", "auth"].map((name) => `server/${name}`),
-  ...["value-files", "snapshot", "data-dir", "host/tls", "main/io-threads"].map((name) => `server/${name}`),
+  ...["wal", "value-files", "snapshot"].map((name) => `server/storage/${name}`),
+  ...["raft", "driver"].map((name) => `server/consensus/${name}`),
+  ...["apply", "mvcc", "lease", "auth"].map((name) => `server/state/${name}`),
+  ...["member/tasks", "member/data-dir", "security/tls", "process/io-threads"].map((name) => `server/${name}`),
   "operator/plan",
 ];
 

@@ -153,7 +153,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     name: "access-member-serves",
     rule: "A member that holds its clients refuses them.",
-    file: "server/api/wrap-calls.ts",
+    file: "server/api/services/wrap-calls.ts",
     find: "hold && ((inner) => holdClients(hold, inner))",
     replace: "undefined",
     tests: MEMBER,
@@ -161,7 +161,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     name: "access-member-forgets",
     rule: "The hold outlasts a restart.",
-    file: "server/data-dir/permits/permit.ts",
+    file: "server/member/data-dir/permits/permit.ts",
     find: "    ...(holdsClients && { holdsClients }),\n",
     replace: "",
     tests: MEMBER,
@@ -169,7 +169,7 @@ export const ACCESS_MUTANTS: readonly Mutant[] = [
   {
     name: "access-member-joins",
     rule: "No member joins during the hold.",
-    file: "server/api/hold-clients.ts",
+    file: "server/api/services/hold-clients.ts",
     find: "(addsMembers || access",
     replace: "(access",
     tests: MEMBER,

@@ -5,7 +5,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "commit-with-half",
     rule: "An entry is committed only when a majority has it.",
-    file: "server/raft/quorum-majority.ts",
+    file: "server/consensus/raft/quorum-majority.ts",
     find: "descending[Math.floor(voters.size / 2)]",
     replace: "descending[Math.floor((voters.size - 1) / 2)]",
     tests: "test/unit/raft/",
@@ -13,7 +13,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "commit-without-outgoing",
     rule: "A joint configuration commits only with both majorities.",
-    file: "server/raft/quorum-joint.ts",
+    file: "server/consensus/raft/quorum-joint.ts",
     find: "Math.min(index, majorityCommittedIndex(outgoing, acked))",
     replace: "index",
     tests: "test/unit/raft/",
@@ -21,7 +21,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "commit-older-term",
     rule: "A leader counts replicas only for an entry of its own term.",
-    file: "server/raft/leader-log.ts",
+    file: "server/consensus/raft/leader-log.ts",
     find: "{ term: raft.term, index:",
     replace: "{ term: raft.log.term(raft.tracker.committedIndex) ?? 0, index:",
     tests: "test/simulation/raft/",
@@ -29,7 +29,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "leader-counts-unsynced",
     rule: "A leader counts itself only after its sync.",
-    file: "server/raft/leader-log.ts",
+    file: "server/consensus/raft/leader-log.ts",
     find: "send(raft, { type: MessageType.AppResp, to: raft.id,",
     replace:
       "raft.tracker.get(raft.id)?.maybeUpdate(last + entries.length);\n  send(raft, { type: MessageType.AppResp, to: raft.id,",
@@ -38,7 +38,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "acknowledge-before-sync",
     rule: "A follower acknowledges entries only after its sync.",
-    file: "server/raft/outbox.ts",
+    file: "server/consensus/raft/outbox.ts",
     find: "if (requiresDurableState(message.type)) {",
     replace:
       "if (requiresDurableState(message.type) && (message.type !== MessageType.AppResp || message.to === raft.id)) {",
@@ -47,7 +47,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "commit-beyond-append",
     rule: "A follower commits only entries that are known to match the leader's.",
-    file: "server/raft/log.ts",
+    file: "server/consensus/raft/log.ts",
     find: "Math.min(leaderCommit, previous.index + entries.length)",
     replace: "Math.min(leaderCommit, this.lastIndex)",
     tests: "test/simulation/raft/",
@@ -55,7 +55,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "heartbeat-commits-unmatched",
     rule: "A heartbeat's commit index does not exceed the follower's match index.",
-    file: "server/raft/replication.ts",
+    file: "server/consensus/raft/replication.ts",
     find: "Math.min(progress.match, raft.log.committed)",
     replace: "Math.min(progress.next - 1, raft.log.committed)",
     tests: "test/unit/raft/",
@@ -63,7 +63,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "append-after-conflict",
     rule: "A follower appends only after an entry that matches the leader's.",
-    file: "server/raft/log.ts",
+    file: "server/consensus/raft/log.ts",
     find: "if (!this.matches(previous)) return false;",
     replace: "if (previous.index > this.lastIndex) return false;",
     tests: "test/unit/raft/",
@@ -71,7 +71,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "keep-match-across-terms",
     rule: "A new leader knows nothing about the logs of its followers.",
-    file: "server/raft/progress-tracker.ts",
+    file: "server/consensus/raft/progress-tracker.ts",
     find: "id === self ? lastIndex : 0",
     replace: "id === self ? lastIndex : Math.min(this.#acked(id) ?? 0, lastIndex)",
     tests: "test/unit/raft/election.test.ts",
@@ -79,7 +79,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "trust-write-of-older-term",
     rule: "A write that began in an earlier term does not make entries stable.",
-    file: "server/raft/storage-messages.ts",
+    file: "server/consensus/raft/storage-messages.ts",
     find: "    term: raft.term,\n",
     replace: "",
     tests: "test/unit/raft/unsynced-state.test.ts",
@@ -87,7 +87,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "apply-joint-change-before-sync",
     rule: "A ConfChangeV2 is applied only after the local sync.",
-    file: "server/raft/log.ts",
+    file: "server/consensus/raft/log.ts",
     find: "type !== EntryType.Normal ||",
     replace: "type === EntryType.ConfChange ||",
     tests: "test/unit/raft/unsynced-state.test.ts",
@@ -95,7 +95,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "apply-simple-change-before-sync",
     rule: "A ConfChange is applied only after the local sync.",
-    file: "server/raft/log.ts",
+    file: "server/consensus/raft/log.ts",
     find: "type !== EntryType.Normal ||",
     replace: "type === EntryType.ConfChangeV2 ||",
     tests: "test/unit/raft/unsynced-state.test.ts",
@@ -103,7 +103,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "unwritten-snapshot-is-stable",
     rule: "A snapshot counts as stable only once it is written.",
-    file: "server/raft/unstable.ts",
+    file: "server/consensus/raft/unstable.ts",
     find: "this.#snapshot === undefined ? this.#offset - 1 : this.#stableIndexBeforeSnapshot",
     replace: "this.#offset - 1",
     tests: "test/unit/raft/unsynced-state.test.ts",
@@ -111,7 +111,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "overlap-membership-changes",
     rule: "At most one membership change is in progress.",
-    file: "server/raft/proposal.ts",
+    file: "server/consensus/raft/proposal.ts",
     find: "  raft.pendingConfIndex = index;\n",
     replace: "",
     tests: "test/unit/raft/",
@@ -119,7 +119,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "ignore-inherited-change",
     rule: "A new leader applies the log that it inherited before it changes the members.",
-    file: "server/raft/roles.ts",
+    file: "server/consensus/raft/roles.ts",
     find: "  raft.pendingConfIndex = raft.log.lastIndex;\n",
     replace: "",
     tests: "test/simulation/raft/",
@@ -127,7 +127,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "accept-any-older-snapshot",
     rule: "A snapshot of an earlier term is acknowledged only if the new leader has its entries.",
-    file: "server/raft/follower-log.ts",
+    file: "server/consensus/raft/follower-log.ts",
     find: "from === raft.leader || snapshot.metadata.index <= raft.leaderCommit",
     replace: "true",
     tests: "test/unit/raft/",
@@ -135,7 +135,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "write-entries-without-sync",
     rule: "A write of entries completes only after its sync.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: "const sync = entries.length > 0 || changesVote",
     replace: "const sync = changesVote",
     tests: "test/unit/consensus/ready-loop.test.ts",
@@ -143,7 +143,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "complete-appends-in-any-order",
     rule: "Raft learns of a write only after it and all earlier ones are done.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: "first?.isWritten; first",
     replace: "first; first",
     tests: "test/unit/consensus/ready-loop-safety.test.ts",
@@ -151,7 +151,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "flush-before-sync",
     rule: "A flush of the store waits until the WAL holds the applied entries.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: "if (lastIndex > raft.stableIndex) this.#unsyncedCommit",
     replace: "if (lastIndex > raft.commit) this.#unsyncedCommit",
     tests: "test/unit/consensus/ready-loop-safety.test.ts",
@@ -159,7 +159,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "store-ahead-of-wal",
     rule: "The store is written only after the WAL holds the same entries.",
-    file: "server/replica/store/store-flusher.ts",
+    file: "server/member/tasks/store/store-flusher.ts",
     find: "    if (prepared) await prepared;\n",
     replace: "",
     tests: "test/simulation/cluster/slow-disk.test.ts",

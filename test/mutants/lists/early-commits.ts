@@ -5,7 +5,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "keep-synced-in-term",
     rule: "A sync of an earlier term does not count toward an early commit.",
-    file: "server/raft/roles.ts",
+    file: "server/consensus/raft/roles.ts",
     find: "  raft.syncedInTerm = 0;\n",
     replace: "",
     tests: "test/unit/raft/unsynced-state.test.ts",
@@ -13,7 +13,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "keep-announced",
     rule: "An announcement is valid only in its own term.",
-    file: "server/raft/roles.ts",
+    file: "server/consensus/raft/roles.ts",
     find: "  raft.log.announced = 0;\n",
     replace: "",
     tests: "test/simulation/raft/",
@@ -21,7 +21,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "early-commit-before-own-sync",
     rule: "A follower commits early only what it has synced.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "Math.min(log.announced, syncedInTerm)",
     replace: "Math.min(log.announced, log.lastIndex)",
     tests: "test/unit/raft/",
@@ -29,7 +29,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "early-commit-beyond-announced",
     rule: "A follower commits early only what the leader has announced.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "Math.min(log.announced, syncedInTerm)",
     replace: "syncedInTerm",
     tests: "test/unit/raft/",
@@ -37,7 +37,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "early-commit-of-recovered-entries",
     rule: "Entries that were recovered from disk do not count toward an early commit.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "Math.min(log.announced, syncedInTerm)",
     replace: "Math.min(log.announced, log.stableIndex)",
     tests: "test/unit/raft/",
@@ -45,7 +45,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "early-commit-of-older-term",
     rule: "An early commit ends at an entry of the current term.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "log.maybeCommit({ index, term });",
     replace: "log.commitTo(index);",
     tests: "test/unit/raft/",
@@ -53,7 +53,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "count-sync-of-older-entries",
     rule: "A sync counts only if its last entry has the current term.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: " || logTerm !== raft.term",
     replace: "",
     tests: "test/simulation/raft/",
@@ -61,7 +61,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "announce-before-sync",
     rule: "A leader announces only what it has synced.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "log.announced : syncedInTerm",
     replace: "log.announced : log.lastIndex",
     tests: "test/unit/raft/",
@@ -69,7 +69,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "announce-to-four-voters",
     rule: "A leader announces only if any two voters are a quorum.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "MAX_VOTERS = 3",
     replace: "MAX_VOTERS = 4",
     tests: "test/unit/raft/",
@@ -77,7 +77,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "announce-while-joint",
     rule: "A leader does not announce in a joint configuration.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: " && !isJoint(tracker.configuration)",
     replace: "",
     tests: "test/unit/raft/",
@@ -85,7 +85,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "announce-as-non-voter",
     rule: "A leader that is no voter does not announce.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: " && tracker.isVoter(id)",
     replace: "",
     tests: "test/simulation/raft/",
@@ -93,7 +93,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "announce-to-learners",
     rule: "A learner gets no announcement.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "for (const to of raft.tracker.voters)",
     replace: "for (const to of raft.tracker.ids)",
     tests: "test/unit/raft/",
@@ -101,7 +101,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "announce-during-change",
     rule: "A leader does not announce while a membership change is unapplied.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: " || pendingConfIndex > log.applied",
     replace: "",
     tests: "test/simulation/raft/",
@@ -109,7 +109,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "announce-any-request",
     rule: "The leader is the first to commit a request that may not commit early.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: " || leaderFirstIndex > log.committed",
     replace: "",
     tests: "test/unit/raft/",
@@ -117,7 +117,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "check-one-request-of-batch",
     rule: "One request that may not commit early suspends announcements for its batch.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "entries.every(",
     replace: "entries.some(",
     tests: "test/simulation/raft/",
@@ -125,7 +125,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "revoke-early",
     rule: "The leader is the first to commit a revocation.",
-    file: "server/replica/may-commit-early.ts",
+    file: "server/member/tasks/may-commit-early.ts",
     find: "txn, leaseGrant].map",
     replace: "txn, leaseGrant, InternalRaftRequestSchema.field.leaseRevoke].map",
     tests: "test/unit/replica/may-commit-early.test.ts",
@@ -133,7 +133,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "check-first-field-only",
     rule: "Every field of a request must allow an early commit.",
-    file: "server/replica/may-commit-early.ts",
+    file: "server/member/tasks/may-commit-early.ts",
     find: "while (!reader.done) {",
     replace: "if (!reader.done) {",
     tests: "test/unit/replica/may-commit-early.test.ts",
@@ -141,7 +141,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
   {
     name: "commit-malformed-early",
     rule: "A request that cannot be decoded does not commit early.",
-    file: "server/replica/may-commit-early.ts",
+    file: "server/member/tasks/may-commit-early.ts",
     find: "if (error instanceof WireError) return false;",
     replace: "if (error instanceof WireError) return true;",
     tests: "test/unit/replica/may-commit-early.test.ts",

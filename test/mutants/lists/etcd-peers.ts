@@ -8,7 +8,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-gets-entries",
     rule: "A leader sends an etcd a snapshot in place of a joint change.",
-    file: "server/raft/replication.ts",
+    file: "server/consensus/raft/replication.ts",
     find: "  if (withheld) return sendSnapshotAfter(raft, to, progress, withheld.index);\n",
     replace: "",
     tests: SIMULATION,
@@ -16,7 +16,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-gets-joint-snapshot",
     rule: "A leader sends an etcd no snapshot of a joint configuration.",
-    file: "server/raft/replication.ts",
+    file: "server/consensus/raft/replication.ts",
     find: "!(isJoint(raft.tracker.configuration) && raft.config.cannotApply?.(to, leaveJointEntry))",
     replace: "true",
     tests: "test/simulation/raft/raft-simulation.test.ts",
@@ -24,7 +24,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-before-it-is-known",
     rule: "A joint change does not reach an etcd that the sender still takes for Kvorum.",
-    file: "server/proto/kvorum-only.ts",
+    file: "server/lib/proto/kvorum-only.ts",
     find: "entries.some(isKvorumOnlyEntry) || ",
     replace: "",
     tests: TRANSPORT,
@@ -32,7 +32,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-adds-standby",
     rule: "An etcd does not apply the addition of a standby.",
-    file: "server/proto/kvorum-only.ts",
+    file: "server/lib/proto/kvorum-only.ts",
     find: ".includes(STANDBY_FIELD)",
     replace: ".includes(STANDBY_FIELD) && false",
     tests: SIMULATION,
@@ -40,7 +40,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-adds-shared-url",
     rule: "An etcd does not apply the addition of a learner with a voter's peer URL.",
-    file: "server/proto/kvorum-only.ts",
+    file: "server/lib/proto/kvorum-only.ts",
     find: " || context.includes(SHARED_URL_FIELD)",
     replace: "",
     tests: SIMULATION,
@@ -48,7 +48,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-beside-standby",
     rule: "A leader ignores an etcd that returns to a cluster with a standby.",
-    file: "server/consensus/safeguards/etcd-peers.ts",
+    file: "server/consensus/driver/safeguards/etcd-peers.ts",
     find: "!client.mustRunKvorum(id)",
     replace: "true",
     tests: SIMULATION,
@@ -56,7 +56,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-stream",
     rule: "A stream that an etcd has opened carries no joint change.",
-    file: "server/transport/peer.ts",
+    file: "server/consensus/transport/peer.ts",
     find: "attach(response, isSentByEtcd(response.req.headers))",
     replace: "attach(response)",
     tests: TRANSPORT,
@@ -64,7 +64,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
   {
     name: "etcd-post",
     rule: "etcd rejects a POST with a joint change.",
-    file: "server/transport/network-identity.ts",
+    file: "server/consensus/transport/network-identity.ts",
     find: "isKvorumOnlyMessage(message) && ",
     replace: "false && ",
     tests: TRANSPORT,

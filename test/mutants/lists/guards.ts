@@ -1,6 +1,6 @@
 import type { Mutant } from "../mutant.ts";
 
-const INDEX_SAVER = "server/replica/store/index-saver.ts";
+const INDEX_SAVER = "server/member/tasks/store/index-saver.ts";
 const INDEX_SAVER_TESTS = "test/unit/replica/store/index-saver.test.ts";
 
 /** Bugs that disable a guard of the data, or of the access to it. */
@@ -8,7 +8,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
   {
     name: "guard-plaintext-on-tls-port",
     rule: "An I/O thread admits no plaintext on a port that has only TLS URLs.",
-    file: "server/main/io-threads/io-thread-worker.ts",
+    file: "server/process/io-threads/io-thread-worker.ts",
     find: "tls: new ConnectionSetup(handlers, tls, false)",
     replace: "tls: new ConnectionSetup(handlers, tls, true)",
     tests: "test/unit/main/io-threads/io-thread-worker.test.ts",
@@ -16,7 +16,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
   {
     name: "guard-promote-after-failure",
     rule: "A member whose log cannot be applied to its end is not promoted.",
-    file: "server/data-dir/restore/promote-member.ts",
+    file: "server/member/data-dir/restore/promote-member.ts",
     find: "      if (problem) throw problem;\n",
     replace: "",
     tests: "test/unit/data-dir/restore/promote-member.test.ts",
@@ -48,7 +48,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
   {
     name: "guard-retain-by-other-volume",
     rule: "The free space on the WAL's own volume limits the retained segments.",
-    file: "server/node/state-components.ts",
+    file: "server/member/assembly/state-components.ts",
     find: "freeBytes(folder.wal)",
     replace: "freeBytes(folder.root)",
     tests: "test/simulation/cluster/absent-member.test.ts",
@@ -56,7 +56,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
   {
     name: "guard-report-unsynced-index",
     rule: "A member reports no applied entry that a power failure could take from its log.",
-    file: "server/consensus/safeguards/older-copy-guard.ts",
+    file: "server/consensus/driver/safeguards/older-copy-guard.ts",
     find: "raft.stableIndex, ",
     replace: "",
     tests: "test/unit/consensus/safeguards/older-copy-guard.test.ts",

@@ -5,7 +5,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "renew-while-revoking",
     rule: "A lease whose revocation is proposed is never renewed.",
-    file: "server/lease/lessor.ts",
+    file: "server/state/lease/lessor.ts",
     find: "    for (const lease of due) lease.expiryMs = -Infinity;\n",
     replace: "",
     tests: "test/unit/replica/lease-promotion.test.ts",
@@ -13,7 +13,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "renewal-ends-extension",
     rule: "A renewal keeps the extension from the promotion.",
-    file: "server/lease/lessor.ts",
+    file: "server/state/lease/lessor.ts",
     find: "Math.max(nowMs, Math.min(expiryMs - lease.ttlSeconds * 1000, this.#extensionEndMs))",
     replace: "nowMs",
     tests: "test/unit/lease/lessor.test.ts",
@@ -21,7 +21,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "renewal-keeps-old-expiry",
     rule: "A renewal moves the lease in the expiry queue.",
-    file: "server/lease/lessor.ts",
+    file: "server/state/lease/lessor.ts",
     find: "1000;\n    this.#expiries.schedule(lease, lease.expiryMs);",
     replace: "1000;\n    if (!this.#expiries.isScheduled(lease)) this.#expiries.schedule(lease, lease.expiryMs);",
     tests: "test/unit/lease/lessor.test.ts",
@@ -29,7 +29,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "expire-without-postponement",
     rule: "Expiry uses the lease clock, which stops during an outage.",
-    file: "server/lease/lessor.ts",
+    file: "server/state/lease/lessor.ts",
     find: "takeDue(nowMs - this.#pausedMs,",
     replace: "takeDue(nowMs,",
     tests: "test/unit/lease/lessor.test.ts",
@@ -37,7 +37,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "keep-expiries-of-earlier-term",
     rule: "A promotion restarts the TTL of every lease.",
-    file: "server/lease/lessor.ts",
+    file: "server/state/lease/lessor.ts",
     find: "    this.#expiries.unscheduleAll();\n",
     replace: "",
     tests: "test/unit/lease/lessor.test.ts",
@@ -45,7 +45,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "overlook-pending-checkpoint",
     rule: "A renewal clears a checkpoint that is still on its way through the log.",
-    file: "server/lease/lessor.ts",
+    file: "server/state/lease/lessor.ts",
     find: " || this.#pendingCheckpoints.has(id)",
     replace: "",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -53,7 +53,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "keep-checkpoint",
     rule: "A renewal clears the checkpoint before it is acknowledged.",
-    file: "server/replica/lease-requests.ts",
+    file: "server/member/tasks/lease-requests.ts",
     find: "await this.#clearCheckpoint(id);",
     replace: "void this.#clearCheckpoint(id);",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -61,7 +61,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "extend-by-one-timeout",
     rule: "A new leader's extension covers its predecessor's renewal window.",
-    file: "server/replica/lease-expiry.ts",
+    file: "server/member/tasks/lease-expiry.ts",
     find: "hasHadPeer ? HANDOVER_ELECTION_TIMEOUTS : 1",
     replace: "1",
     tests: "test/unit/replica/lease-promotion.test.ts",
@@ -69,7 +69,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "forget-removed-predecessor",
     rule: "A sole member allows for a predecessor that it has removed.",
-    file: "server/replica/lease-expiry.ts",
+    file: "server/member/tasks/lease-expiry.ts",
     find: " + membership.removedIds.length",
     replace: "",
     tests: "test/unit/replica/lease-promotion.test.ts",
@@ -77,7 +77,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "stay-primary",
     rule: "A former leader renews no lease.",
-    file: "server/replica/lease-expiry.ts",
+    file: "server/member/tasks/lease-expiry.ts",
     find: "    leadership.onChange(() => replica.machine.lessor.demote());\n",
     replace: "",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -85,7 +85,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "revoke-in-any-term",
     rule: "A revocation for expiry is submitted only in the term that decided it.",
-    file: "server/replica/lease-expiry.ts",
+    file: "server/member/tasks/lease-expiry.ts",
     find: "{ ID: id } }, caller, context);",
     replace: "{ ID: id } }, caller);",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -93,7 +93,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "expire-after-pause",
     rule: "After a long pause, no lease expires until a quorum has confirmed the leader.",
-    file: "server/replica/lease-expiry.ts",
+    file: "server/member/tasks/lease-expiry.ts",
     find: "!leadership.isConfirmedLeader || !lessor.isPrimary",
     replace: "!lessor.isPrimary",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -101,7 +101,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "renew-outside-window",
     rule: "A leader acknowledges a renewal only soon after a confirmation.",
-    file: "server/replica/lease-requests.ts",
+    file: "server/member/tasks/lease-requests.ts",
     find: "ageMs < windowMs",
     replace: "ageMs < 2 * windowMs",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -109,7 +109,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "renew-after-failed-confirmation",
     rule: "A failed confirmation allows no renewal.",
-    file: "server/replica/lease-requests.ts",
+    file: "server/member/tasks/lease-requests.ts",
     find: "wait();\n      return false;",
     replace: "wait();\n      return true;",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -117,7 +117,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "report-missing-without-quorum",
     rule: "A lease is reported as not found only after a read index.",
-    file: "server/replica/lease-requests.ts",
+    file: "server/member/tasks/lease-requests.ts",
     find: "    await catchUp();\n",
     replace: "",
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -125,7 +125,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "window-starts-at-response",
     rule: "The renewal window counts from the start of a confirmation.",
-    file: "server/consensus/leader-confirmation.ts",
+    file: "server/consensus/driver/leader-confirmation.ts",
     find: "Math.max(this.#confirmedAtMs, startMs)",
     replace: "this.#nowMs()",
     tests: "test/unit/consensus/leader-confirmation.test.ts",
@@ -133,7 +133,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "window-ignores-suspension",
     rule: "The renewal window also closes while the machine is suspended.",
-    file: "server/consensus/leader-confirmation.ts",
+    file: "server/consensus/driver/leader-confirmation.ts",
     find: "    this.#suspendedMs += lengthMs - monotonicMs;\n",
     replace: "",
     tests: "test/unit/consensus/leader-confirmation.test.ts",
@@ -141,7 +141,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "confirm-across-pause",
     rule: "A confirmation that began before a long pause does not end it.",
-    file: "server/consensus/leader-confirmation.ts",
+    file: "server/consensus/driver/leader-confirmation.ts",
     find: "      if (overdue !== this.#overdue) continue;\n",
     replace: "",
     tests: "test/unit/consensus/leader-confirmation.test.ts",
@@ -149,7 +149,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "ride-on-earlier-batch",
     rule: "A renewal never rides on a batch that left before it arrived.",
-    file: "server/replica/waiting-renewals.ts",
+    file: "server/member/tasks/waiting-renewals.ts",
     find: "      this.#byId.delete(renewal.id);\n",
     replace:
       "      const forget = () => this.#byId.delete(renewal.id);\n      renewal.result.promise.then(forget, forget);\n",
@@ -158,7 +158,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "keep-checkpoint-in-batch",
     rule: "A batch acknowledges no renewal whose checkpoint is not cleared.",
-    file: "server/replica/lease-requests.ts",
+    file: "server/member/tasks/lease-requests.ts",
     find: ' || (renewal.hadCheckpoint && this.#options.hasCheckpoints)) return "left-out"',
     replace: ') return "left-out"',
     tests: "test/unit/replica/lease-expiry.test.ts",
@@ -166,7 +166,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "lead-before-first-entry",
     rule: "A leader acts on leases only after it has applied its predecessors' entries.",
-    file: "server/consensus/leadership.ts",
+    file: "server/consensus/driver/leadership.ts",
     find: " && this.#appliedTerm === this.#lastKnown?.term",
     replace: "",
     tests: "test/unit/consensus/leadership.test.ts",
@@ -174,7 +174,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
   {
     name: "revive-work-of-earlier-term",
     rule: "A leader's decision stays canceled if it leads again in a later term.",
-    file: "server/consensus/leadership.ts",
+    file: "server/consensus/driver/leadership.ts",
     find: " && this.#lastKnown?.term === term",
     replace: "",
     tests: "test/unit/consensus/leadership.test.ts",

@@ -5,7 +5,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: "pieces-kept-at-start",
     rule: "A start discards the pieces of an unfinished revision.",
-    file: "server/data-dir/store/load-store.ts",
+    file: "server/member/data-dir/store/load-store.ts",
     find: "await discardUnfinishedRevision(store)",
     replace: "undefined",
     tests: "test/simulation/cluster/pieces.test.ts",
@@ -13,7 +13,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: "pieces-in-snapshot",
     rule: "A snapshot holds no piece of an unfinished revision.",
-    file: "server/replica/snapshots/record-rows.ts",
+    file: "server/member/tasks/snapshots/record-rows.ts",
     find: "recordRange(0, options.lastRevision)",
     replace: "recordRange(0, options.lastRevision + 1)",
     tests: "test/simulation/cluster/pieces.test.ts",
@@ -21,7 +21,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: "pieces-from-buffer",
     rule: "A watcher reads a revision that was written in pieces from the store.",
-    file: "server/replica/store/catch-up-pass.ts",
+    file: "server/member/tasks/store/catch-up-pass.ts",
     find: "from <= piecedRevision && ",
     replace: "false && ",
     tests: "test/simulation/cluster/pieces.test.ts",
@@ -29,7 +29,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: "pieces-keep-leases",
     rule: "The keys of every piece get their leases.",
-    file: "server/mvcc/write-txn.ts",
+    file: "server/state/mvcc/write-txn.ts",
     find: "leases.get(version.sub) ?? 0n",
     replace: "0n",
     tests: "test/unit/apply/determinism.test.ts",
@@ -37,7 +37,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: "pieces-in-one-group",
     rule: "The records that replace discarded pieces are divided into groups.",
-    file: "server/checksums/checked-batch.ts",
+    file: "server/storage/checksums/checked-batch.ts",
     find: "operation.endsRecords === true",
     replace: "false",
     tests: "test/unit/data-dir/store/discard-unfinished-revision.test.ts",
@@ -45,7 +45,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: "range-sees-later-changes",
     rule: "A range in a transaction sees only the changes before it.",
-    file: "server/mvcc/partial-revision.ts",
+    file: "server/state/mvcc/partial-revision.ts",
     find: "sub < this.#changeCount",
     replace: "sub <= this.#changeCount",
     tests: "test/unit/apply/determinism.test.ts",
@@ -53,7 +53,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
   {
     name: "fragments-interleaved",
     rule: "No other watcher's response follows a fragment.",
-    file: "server/api/watch/watch-queue.ts",
+    file: "server/api/services/watch/watch-queue.ts",
     find: "if (!this.#sender.isWithinRevision) return;",
     replace: "return;",
     tests: "test/unit/api/watch/watch-stream.test.ts",

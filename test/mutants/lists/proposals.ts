@@ -5,7 +5,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "propose-without-term",
     rule: "A bound proposal carries its term.",
-    file: "server/raft/raw-node.ts",
+    file: "server/consensus/raft/raw-node.ts",
     find: "isBoundToTerm ? this.#raft.term : 0",
     replace: "0",
     tests: "test/unit/raft/",
@@ -13,7 +13,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "forward-without-term",
     rule: "A forwarded proposal keeps its term.",
-    file: "server/raft/outbox.ts",
+    file: "server/consensus/raft/outbox.ts",
     find: " || (message.type === MessageType.Prop && message.term !== 0)",
     replace: "",
     tests: "test/unit/raft/",
@@ -21,7 +21,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "accept-proposal-of-older-term",
     rule: "A leader ignores a proposal of an earlier term.",
-    file: "server/raft/step.ts",
+    file: "server/consensus/raft/step.ts",
     find: "message.term < raft.term && message.term !== 0",
     replace: "message.term < raft.term && message.term !== 0 && message.type !== MessageType.Prop",
     tests: "test/unit/raft/",
@@ -29,7 +29,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "submit-without-term",
     rule: "A member binds its own proposals to its term.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: "isBoundToTerm: true",
     replace: "isBoundToTerm: false",
     tests: "test/unit/consensus/ready-loop-safety.test.ts",
@@ -37,7 +37,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "record-earlier-term",
     rule: "A proposal remembers the term in which it was submitted.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: "batch.settle(result, raft.basicStatus().term)",
     replace: "batch.settle(result, this.#hardState.term)",
     tests: "test/unit/consensus/ready-loop-safety.test.ts",
@@ -45,7 +45,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "propose-before-leader-change",
     rule: "A former leader's own work is canceled before it can be forwarded.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: "      if (raft.basicStatus().leader !== leadership.leader) this.#dispatchAll();\n",
     replace: "",
     tests: "test/unit/consensus/ready-loop-safety.test.ts",
@@ -53,7 +53,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "repeat-in-same-term",
     rule: "Only an entry of a later term proves that a proposal is lost.",
-    file: "server/replica/proposals.ts",
+    file: "server/member/tasks/proposals.ts",
     find: "waiter.term >= term",
     replace: "waiter.term > term",
     tests: "test/unit/replica/proposals.test.ts",
@@ -61,7 +61,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "repeat-queued-proposal",
     rule: "A queued proposal is not queued again.",
-    file: "server/replica/proposals.ts",
+    file: "server/member/tasks/proposals.ts",
     find: "waiter.term === QUEUED || waiter.term >= term",
     replace: "waiter.term >= term",
     tests: "test/unit/replica/proposals.test.ts",
@@ -69,7 +69,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "repeat-twice",
     rule: "A lost proposal returns to the queue once.",
-    file: "server/replica/proposals.ts",
+    file: "server/member/tasks/proposals.ts",
     find: "      waiter.term = QUEUED;\n",
     replace: "",
     tests: "test/unit/replica/proposals.test.ts",
@@ -77,7 +77,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "repeat-leader-work",
     rule: "A leader's own work is never repeated.",
-    file: "server/replica/proposals.ts",
+    file: "server/member/tasks/proposals.ts",
     find: " || waiter.context.isLeaderWork === true",
     replace: "",
     tests: "test/unit/replica/proposals.test.ts",
@@ -85,7 +85,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "repeat-after-snapshot",
     rule: "A proposal that a snapshot may hold is never repeated.",
-    file: "server/replica/proposals.ts",
+    file: "server/member/tasks/proposals.ts",
     find: "if (waiter.term !== QUEUED) waiter.term = UNKNOWN_TERM;",
     replace: "void waiter;",
     tests: "test/unit/replica/proposals.test.ts",
@@ -93,7 +93,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "hide-snapshot-from-proposals",
     rule: "The proposals learn of every installed snapshot.",
-    file: "server/node/node.ts",
+    file: "server/member/assembly/node.ts",
     find: "this.#requests.proposals.onSnapshotInstalled()",
     replace: "undefined",
     tests: "test/unit/replica/repeated-writes.test.ts",
@@ -101,7 +101,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "submit-refused-proposal",
     rule: "A proposal that was refused as safe to repeat is never submitted.",
-    file: "server/replica/proposals.ts",
+    file: "server/member/tasks/proposals.ts",
     find: "waiter.reject(redirection.refuse());\n      return false;",
     replace: "waiter.reject(redirection.refuse());\n      return true;",
     tests: "test/unit/replica/repeated-writes.test.ts",
@@ -109,7 +109,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
   {
     name: "submit-after-deadline",
     rule: "A proposal is not submitted after its deadline.",
-    file: "server/replica/proposals.ts",
+    file: "server/member/tasks/proposals.ts",
     find: "| undefined {\n    this.#rejectStaleQueued();\n",
     replace: "| undefined {\n",
     tests: "test/unit/replica/proposals.test.ts",

@@ -5,7 +5,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "read-ignores-announced",
     rule: "A read index covers the announced entries.",
-    file: "server/raft/read-index.ts",
+    file: "server/consensus/raft/read-index.ts",
     find: "raft.log.possibleCommit",
     replace: "raft.log.committed",
     tests: "test/unit/raft/",
@@ -13,7 +13,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "forget-own-announcement",
     rule: "A leader remembers what it has announced.",
-    file: "server/raft/early-commit.ts",
+    file: "server/consensus/raft/early-commit.ts",
     find: "    raft.log.announced = index;\n",
     replace: "",
     tests: "test/unit/raft/",
@@ -21,7 +21,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "read-before-first-commit",
     rule: "A leader serves reads only after it has committed an entry of its term.",
-    file: "server/raft/read-index.ts",
+    file: "server/consensus/raft/read-index.ts",
     find: "return raft.log.term(raft.log.committed) === raft.term;",
     replace: "return true;",
     tests: "test/unit/raft/",
@@ -29,7 +29,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "read-with-any-follower",
     rule: "A read skips the heartbeat only if the leader and the requester are a quorum.",
-    file: "server/raft/read-index.ts",
+    file: "server/consensus/raft/read-index.ts",
     find: '=== "won"',
     replace: '!== "lost"',
     tests: "test/unit/raft/",
@@ -37,7 +37,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "sole-incoming-voter-reads-alone",
     rule: "A joint configuration confirms a read with both majorities.",
-    file: "server/raft/progress-tracker.ts",
+    file: "server/consensus/raft/progress-tracker.ts",
     find: " && this.#configuration.outgoing.size === 0",
     replace: "",
     tests: "test/unit/raft/read-index.test.ts",
@@ -45,7 +45,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "confirm-later-reads",
     rule: "A heartbeat response confirms only the reads that preceded the heartbeat.",
-    file: "server/raft/read-queue.ts",
+    file: "server/consensus/raft/read-queue.ts",
     find: "this.#confirmed.set(id, count);",
     replace: "this.#confirmed.set(id, this.#count);",
     tests: "test/unit/raft/read-index.test.ts",
@@ -53,7 +53,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "trust-count-beyond-reads",
     rule: "A heartbeat response cannot confirm reads that do not exist yet.",
-    file: "server/raft/read-queue.ts",
+    file: "server/consensus/raft/read-queue.ts",
     find: "count <= this.#count && ",
     replace: "",
     tests: "test/unit/raft/",
@@ -61,7 +61,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "read-response-without-term",
     rule: "A follower that has seen a later term ignores the leader's read response.",
-    file: "server/raft/read-index.ts",
+    file: "server/consensus/raft/read-index.ts",
     find: "MessageType.ReadIndexResp, to, index, entries });",
     replace: "MessageType.ReadIndexResp, to, index, entries, term: 0 });",
     tests: "test/unit/raft/",
@@ -69,7 +69,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "release-uncommitted-read",
     rule: "A read is held until its announced index is committed.",
-    file: "server/raft/read-index.ts",
+    file: "server/consensus/raft/read-index.ts",
     find: "if (logTerm === 0) raft.readStates",
     replace: "if (logTerm >= 0) raft.readStates",
     tests: "test/simulation/raft/",
@@ -77,7 +77,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "join-request-in-flight",
     rule: "A read uses only a request that began after it.",
-    file: "server/consensus/read-barrier.ts",
+    file: "server/consensus/driver/read-barrier.ts",
     find: "this.#waiting.push({ resolve",
     replace: "(this.#inFlight ?? this.#waiting).push({ resolve",
     tests: "test/unit/consensus/read-barrier.test.ts",
@@ -85,7 +85,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "accept-response-of-earlier-batch",
     rule: "A late response does not release a later batch of reads.",
-    file: "server/consensus/read-barrier.ts",
+    file: "server/consensus/driver/read-barrier.ts",
     find: "    this.#requestIds = new Set();\n",
     replace: "",
     tests: "test/unit/consensus/stale-reads.test.ts",
@@ -93,7 +93,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "read-before-apply",
     rule: "A read waits until its index is applied.",
-    file: "server/consensus/read-barrier.ts",
+    file: "server/consensus/driver/read-barrier.ts",
     find: "this.#applied.value >= index",
     replace: "this.#applied.value >= index - 1",
     tests: "test/unit/consensus/stale-reads.test.ts",
@@ -101,7 +101,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "read-by-confirmation",
     rule: "A read does not use the index of a confirmation, which may lack an early commit.",
-    file: "server/raft/raw-node.ts",
+    file: "server/consensus/raft/raw-node.ts",
     find: "to: NO_NODE, entries: [entry] });",
     replace: 'to: NO_NODE, entries: [entry], reject: this.#raft.role === "leader" });',
     tests: "test/unit/raft/",
@@ -109,7 +109,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
   {
     name: "confirm-by-client-read",
     rule: "The result of a client's read is not taken for a confirmation.",
-    file: "server/consensus/leader-confirmation.ts",
+    file: "server/consensus/driver/leader-confirmation.ts",
     find: "if (context.length !== 9 || context[0] !== CONTEXT_PREFIX) return false;",
     replace: "if (context.length < 8) return false;",
     tests: "test/unit/consensus/leader-confirmation.test.ts",

@@ -5,7 +5,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-repeat",
     rule: "A delayed or repeated entry does not switch again.",
-    file: "server/cluster/switchover.ts",
+    file: "server/state/cluster/switchover.ts",
     find: "if (number <= switchovers)",
     replace: "if (number < switchovers)",
     tests: "test/unit/cluster/membership.test.ts",
@@ -13,7 +13,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-forget-number",
     rule: "The number of the last switchover survives a restart.",
-    file: "server/cluster/membership.ts",
+    file: "server/state/cluster/membership.ts",
     find: "this.#switchovers = Number(text)",
     replace: "this.#switchovers = 0",
     tests: "test/simulation/cluster/standby.test.ts",
@@ -21,7 +21,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-other-members",
     rule: "A switchover swaps exactly the current members.",
-    file: "server/cluster/switchover.ts",
+    file: "server/state/cluster/switchover.ts",
     find: "if (!isCurrent || changes.length !== members.length)",
     replace: "if (false)",
     tests: "test/unit/cluster/membership.test.ts",
@@ -29,7 +29,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-promote-one",
     rule: "Only a switchover promotes a member of the standby.",
-    file: "server/cluster/conf-change-plan.ts",
+    file: "server/state/cluster/conf-change-plan.ts",
     find: "!member.isLearner || member.isStandby",
     replace: "!member.isLearner",
     tests: "test/unit/cluster/membership.test.ts",
@@ -37,7 +37,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-lagging",
     rule: "Every member is level before a switchover.",
-    file: "server/replica/members/standby-changes.ts",
+    file: "server/member/tasks/members/standby-changes.ts",
     find: "      await Promise.all(this.#peers.map((peer) => this.#checkLevel(peer)));\n",
     replace: "",
     tests: "test/simulation/cluster/standby.test.ts",
@@ -45,7 +45,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-other-data",
     rule: "A standby with another hash does not become the primary.",
-    file: "server/replica/members/standby-changes.ts",
+    file: "server/member/tasks/members/standby-changes.ts",
     find: " prepare: () => this.#checkHashes(),",
     replace: "",
     tests: "test/simulation/cluster/standby.test.ts",
@@ -53,7 +53,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-unrecorded",
     rule: "A member records that its cluster has had a standby.",
-    file: "server/node/state-components.ts",
+    file: "server/member/assembly/state-components.ts",
     find: "let isStandbyRecorded = false",
     replace: "let isStandbyRecorded = true",
     tests: "test/simulation/cluster/standby.test.ts",
@@ -61,7 +61,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-any-leader",
     rule: "A standby compares histories before it follows a leader.",
-    file: "server/consensus/safeguards/standby-guard.ts",
+    file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "if (!isDeposed) this.#afterComparison(from, term, () => deliver(message));",
     replace: "deliver(message);",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -69,7 +69,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-same-process",
     rule: "A leader's new process is compared again, even in the same term.",
-    file: "server/consensus/safeguards/standby-guard.ts",
+    file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "    if (this.#acceptedLeader?.id === peer) this.#acceptedLeader = undefined;\n",
     replace: "",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -77,7 +77,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-any-snapshot",
     rule: "A standby refuses a snapshot of another history.",
-    file: "server/consensus/safeguards/standby-guard.ts",
+    file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "conflicts(own.terms, own.commit, terms)",
     replace: "false",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -85,7 +85,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-any-removal",
     rule: "A standby ignores its removal by another history.",
-    file: "server/consensus/safeguards/standby-guard.ts",
+    file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "if (this.#isActive) this.#afterComparison(reporter, undefined, accept);",
     replace: "if (this.#isActive) accept();",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -93,7 +93,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-no-fingerprint",
     rule: "Two histories with the same terms differ in their requests.",
-    file: "server/base/term-history.ts",
+    file: "server/lib/base/term-history.ts",
     find: "a.fingerprint !== b.fingerprint",
     replace: "false",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -101,7 +101,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-snapshot-without-terms",
     rule: "A snapshot passes on the term history.",
-    file: "server/replica/snapshots/snapshot-installer.ts",
+    file: "server/member/tasks/snapshots/snapshot-installer.ts",
     find: ", ...termRows(metadata.terms)",
     replace: "",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -109,7 +109,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-forget-divergence",
     rule: "A divergence survives a restart.",
-    file: "server/data-dir/recover.ts",
+    file: "server/member/data-dir/recover.ts",
     find: "new DivergenceMarker(options, await hasDivergenceMarker(disk, folder))",
     replace: "new DivergenceMarker(options, false)",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -117,7 +117,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-lagging-voter",
     rule: "A voter that lags is no divergence.",
-    file: "server/consensus/safeguards/history-verdict.ts",
+    file: "server/consensus/driver/safeguards/history-verdict.ts",
     find: "if (voters.every(([id, peer]) => peer?.memberId",
     replace: "if (voters.some(([id, peer]) => peer?.memberId",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -125,7 +125,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-deposed-leader",
     rule: "A deposed leader's uncommitted entries are no divergence.",
-    file: "server/consensus/safeguards/history-verdict.ts",
+    file: "server/consensus/driver/safeguards/history-verdict.ts",
     find: "Math.min(peer.commit, peer.terms.lastIndex)",
     replace: "peer.terms.lastIndex",
     tests: "test/unit/base/term-history.test.ts",
@@ -133,7 +133,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-etcd-joins",
     rule: "An etcd that joins gets no entries.",
-    file: "server/consensus/peer-messages.ts",
+    file: "server/consensus/driver/peer-messages.ts",
     find: "if (!etcdPeers.shouldDrop(message.from)) ",
     replace: "",
     tests: "test/simulation/cluster/divergence.test.ts",
@@ -141,7 +141,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
   {
     name: "standby-stops-primary",
     rule: "A standby that an older copy does not know does not make it exit.",
-    file: "server/consensus/safeguards/older-copy-guard.ts",
+    file: "server/consensus/driver/safeguards/older-copy-guard.ts",
     find: " && !isPeerStandby",
     replace: "",
     tests: "test/unit/consensus/safeguards/older-copy-guard.test.ts",

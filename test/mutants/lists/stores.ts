@@ -5,7 +5,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "save-index-in-resumed-compaction",
     rule: "The index is not saved while an interrupted compaction has deleted only some of its rows.",
-    file: "server/replica/store/index-saver.ts",
+    file: "server/member/tasks/store/index-saver.ts",
     find: "job.isResumed || ",
     replace: "",
     tests: "test/unit/replica/store/index-saver.test.ts",
@@ -13,7 +13,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "skip-events-around-damage",
     rule: "A watcher that pauses while it reads around damage continues at its next event.",
-    file: "server/replica/store/catch-up-pass.ts",
+    file: "server/member/tasks/store/catch-up-pass.ts",
     find: "      if (!this.#reading.has(watcher)) continue;\n",
     replace: "",
     tests: "test/unit/replica/store/watchers.test.ts",
@@ -21,7 +21,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "repair-keeps-configuration",
     rule: "A snapshot that repairs a member also replaces the membership changes that it skips.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: ", () => raft.skipToConfiguration(snapshot.metadata.confState)",
     replace: "",
     tests: "test/simulation/cluster/snapshot-repair.test.ts",
@@ -29,7 +29,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "trust-peer-record",
     rule: "A peer's record must match the key index.",
-    file: "server/replica/store/record-source.ts",
+    file: "server/member/tasks/store/record-source.ts",
     find: " || !matchesIndex(mvcc.index, revision, record)",
     replace: "",
     tests: "test/unit/replica/store/record-source.test.ts",
@@ -37,7 +37,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "trust-peer-checksum",
     rule: "A peer's record must have the checksum that the store knows.",
-    file: "server/replica/store/record-source.ts",
+    file: "server/member/tasks/store/record-source.ts",
     find: "expectedCrc !== undefined && crc32c(record) !== expectedCrc",
     replace: "false",
     tests: "test/unit/replica/store/record-source.test.ts",
@@ -45,7 +45,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "trust-disconnected-peer",
     rule: "Only a connected peer is asked for a record.",
-    file: "server/replica/store/record-source.ts",
+    file: "server/member/tasks/store/record-source.ts",
     find: " || activeSinceMs === undefined",
     replace: "",
     tests: "test/unit/replica/store/record-source.test.ts",
@@ -53,7 +53,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "snapshot-from-compacted-index",
     rule: "A snapshot takes no records from an index that a compaction has changed.",
-    file: "server/replica/snapshots/record-rows.ts",
+    file: "server/member/tasks/snapshots/record-rows.ts",
     find: "        if (!isIndexUnchanged()) throw error;\n",
     replace: "",
     tests: "test/unit/replica/snapshots/snapshot-source.test.ts",
@@ -61,7 +61,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "salvage-deleted-user",
     rule: "A salvage does not bring back a deleted user.",
-    file: "server/checksums/strip-checksums.ts",
+    file: "server/storage/checksums/strip-checksums.ts",
     find: "!mayReturn || ",
     replace: "",
     tests: "test/unit/host/migration/store-migration.test.ts",
@@ -69,7 +69,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "digest-ignored",
     rule: "A scan fails if a row is missing, outdated or should not exist.",
-    file: "server/checksums/checked-scan.ts",
+    file: "server/storage/checksums/checked-scan.ts",
     find: "isChecked && (count !== this.#count || sum !== this.#sum)",
     replace: "false",
     tests: "test/unit/checksums/checked-rows.test.ts",
@@ -77,7 +77,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "migration-unverified",
     rule: "A migration gives no checksum to a damaged row.",
-    file: "server/host/migration/store-migration.ts",
+    file: "server/storage/leveldb/migration/store-migration.ts",
     find: "await tables.verifyRead(bounds);",
     replace: "",
     tests: "test/unit/host/migration/store-migration.test.ts",

@@ -5,7 +5,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "win-with-half",
     rule: "An election needs a majority.",
-    file: "server/raft/quorum-majority.ts",
+    file: "server/consensus/raft/quorum-majority.ts",
     find: "Math.floor(voters.size / 2) + 1",
     replace: "Math.ceil(voters.size / 2)",
     tests: "test/unit/raft/",
@@ -13,7 +13,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "win-without-outgoing",
     rule: "An election in a joint configuration needs both majorities.",
-    file: "server/raft/quorum-joint.ts",
+    file: "server/consensus/raft/quorum-joint.ts",
     find: "if (first === second) return first;",
     replace: 'if (first === second || first === "won") return first;',
     tests: "test/unit/raft/",
@@ -21,7 +21,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "vote-twice",
     rule: "A member votes once per term.",
-    file: "server/raft/election.ts",
+    file: "server/consensus/raft/election.ts",
     find: "(raft.vote === NO_NODE && raft.leader === NO_NODE)",
     replace: "raft.leader === NO_NODE",
     tests: "test/unit/raft/election.test.ts",
@@ -29,7 +29,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "forget-vote-on-step-down",
     rule: "A vote lasts for its whole term.",
-    file: "server/raft/roles.ts",
+    file: "server/consensus/raft/roles.ts",
     find: "  raft.leaderCommit = 0;\n",
     replace: '  raft.leaderCommit = 0;\n  if (raft.role === "candidate") raft.vote = NO_NODE;\n',
     tests: "test/simulation/raft/",
@@ -37,7 +37,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "forget-vote-on-restart",
     rule: "A vote survives a restart.",
-    file: "server/raft/raw-node.ts",
+    file: "server/consensus/raft/raw-node.ts",
     find: "  raft.vote = vote;\n",
     replace: "",
     tests: "test/unit/raft/election.test.ts",
@@ -45,7 +45,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "vote-before-sync",
     rule: "A vote is sent only after it is synced.",
-    file: "server/raft/outbox.ts",
+    file: "server/consensus/raft/outbox.ts",
     find: "if (requiresDurableState(message.type)) {",
     replace:
       "if (requiresDurableState(message.type) && (message.type !== MessageType.VoteResp || message.to === raft.id)) {",
@@ -54,7 +54,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "vote-for-shorter-log",
     rule: "A member does not vote for a shorter log of the same term.",
-    file: "server/raft/log.ts",
+    file: "server/consensus/raft/log.ts",
     find: "(end.term === other.term && end.index >= other.index)",
     replace: "end.term === other.term",
     tests: "test/unit/raft/election.test.ts",
@@ -62,7 +62,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "vote-for-older-log",
     rule: "A member does not vote for a longer log of an earlier term.",
-    file: "server/raft/log.ts",
+    file: "server/consensus/raft/log.ts",
     find: "(end.term === other.term && end.index >= other.index)",
     replace: "end.index >= other.index",
     tests: "test/unit/raft/election.test.ts",
@@ -70,7 +70,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "count-pre-vote-as-vote",
     rule: "A pre-vote is not a vote.",
-    file: "server/raft/candidate.ts",
+    file: "server/consensus/raft/candidate.ts",
     find: 'if (raft.role === "pre-candidate") countVote(raft, message);',
     replace: "countVote(raft, message);",
     tests: "test/simulation/raft/",
@@ -78,7 +78,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "keep-votes-across-terms",
     rule: "Votes count only in their own election.",
-    file: "server/raft/roles.ts",
+    file: "server/consensus/raft/roles.ts",
     find: "  abortTransfer(raft);\n  raft.tracker.resetVotes();\n",
     replace: "  abortTransfer(raft);\n",
     tests: "test/simulation/raft/",
@@ -86,7 +86,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "campaign-before-change",
     rule: "A member applies committed membership changes before it campaigns.",
-    file: "server/raft/election.ts",
+    file: "server/consensus/raft/election.ts",
     find: " || hasUnappliedConfChange(raft)",
     replace: "",
     tests: "test/unit/raft/election.test.ts",
@@ -94,7 +94,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "vote-during-lease",
     rule: "A follower ignores vote requests while its leader is active.",
-    file: "server/raft/election.ts",
+    file: "server/consensus/raft/election.ts",
     find: "return raft.leader !== NO_NODE && raft.electionElapsed < raft.config.electionTicks;",
     replace: "return false;",
     tests: "test/unit/raft/",
@@ -102,7 +102,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "vote-after-gone-leader",
     rule: "A member that has forgotten its leader votes only for members that have too.",
-    file: "server/raft/election.ts",
+    file: "server/consensus/raft/election.ts",
     find: "return !hasContext(request, LEADER_GONE_CONTEXT);",
     replace: "return false;",
     tests: "test/unit/raft/",
@@ -110,7 +110,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "lead-without-quorum",
     rule: "A leader without an active quorum steps down.",
-    file: "server/raft/leader.ts",
+    file: "server/consensus/raft/leader.ts",
     find: "progress.isRecentlyActive = false;",
     replace: "progress.isRecentlyActive = true;",
     tests: "test/unit/raft/",
@@ -118,7 +118,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "win-without-own-vote",
     rule: "A candidate wins only after it has synced its own vote.",
-    file: "server/raft/candidate.ts",
+    file: "server/consensus/raft/candidate.ts",
     find: " || !raft.tracker.hasVoted(raft.id)",
     replace: "",
     tests: "test/unit/raft/unsynced-state.test.ts",
@@ -126,7 +126,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "write-vote-without-sync",
     rule: "A vote within a known term is synced too.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: " || hardState.vote !== this.#hardState.vote",
     replace: "",
     tests: "test/unit/consensus/ready-loop-safety.test.ts",
@@ -134,7 +134,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "write-term-without-sync",
     rule: "A new term is synced.",
-    file: "server/consensus/ready-loop.ts",
+    file: "server/consensus/driver/ready-loop.ts",
     find: "hardState.term !== this.#hardState.term || ",
     replace: "",
     tests: "test/unit/consensus/ready-loop.test.ts",
@@ -142,7 +142,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "commit-own-entry-on-rejection",
     rule: "A candidate accepts a learner's commit index only if it has the same entry there.",
-    file: "server/raft/candidate.ts",
+    file: "server/consensus/raft/candidate.ts",
     find: "term: logTerm }",
     replace: "term: raft.log.term(commit) ?? 0 }",
     tests: "test/unit/raft/election.test.ts",
@@ -150,7 +150,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
   {
     name: "fast-election-during-hold",
     rule: "A member that may not campaign starts no fast election either.",
-    file: "server/consensus/consensus.ts",
+    file: "server/consensus/driver/consensus.ts",
     find: "hasFastElection && preVote && this.#mayCampaign",
     replace: "hasFastElection && preVote",
     tests: "test/simulation/cluster/failing-leader.test.ts",

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../server/base/prng.ts";
-import { Compare_CompareTarget as CompareTarget } from "../../../server/proto/gen/rpc_pb.js";
-import { MessageType } from "../../../server/proto/raft-message.ts";
-import { INTERNAL_CONTEXT } from "../../../server/replica/proposals.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
+import { Compare_CompareTarget as CompareTarget } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { INTERNAL_CONTEXT } from "../../../server/member/tasks/proposals.ts";
 import { bytes } from "../../support/storage/test-machine.ts";
 import { withUnreadableRecords } from "../../support/storage/unreadable-records.ts";
 import { FailingCluster } from "./failing-cluster.ts";

@@ -6,7 +6,7 @@ import { inspect } from "node:util";
 import { manifestKey, snapshotKey } from "../../../operator/types/backup/backup-layout.ts";
 import type { JobErrorCode } from "../../../operator/types/jobs/job-error-code.ts";
 import type { StoredBackup } from "../../../operator/plan/backup/backup-status.ts";
-import { KV, Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { etcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
 import { Cluster, ClusterMember, freeAddresses } from "../../support/members/cluster.ts";
 import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";

@@ -1,4 +1,4 @@
-import { seededRandom, type Random } from "../../../server/base/prng.ts";
+import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
 import type { Cluster } from "../../support/members/cluster.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
 import type { ControlPlane } from "./start-control-plane.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { must } from "../../../server/base/assert.ts";
-import { seededRandom, type Random } from "../../../server/base/prng.ts";
+import { must } from "../../../server/lib/base/assert.ts";
+import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
 import type { StoredState } from "../../support/clients/stored-state.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";

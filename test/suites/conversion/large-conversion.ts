@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
-import { must } from "../../../server/base/assert.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { must } from "../../../server/lib/base/assert.ts";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { filledKey } from "../../support/clients/fill-keys.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";

@@ -8,7 +8,7 @@ import {
   RangeRequest_SortTarget as SortTarget,
   type RequestOpSchema,
   type TxnRequestSchema,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster } from "../../support/members/cluster.ts";
 import { bytes, details, type EtcdClient } from "../../support/clients/etcd-client.ts";
 

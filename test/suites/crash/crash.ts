@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom, type Random } from "../../../server/base/prng.ts";
+import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

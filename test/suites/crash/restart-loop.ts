@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom, type Random } from "../../../server/base/prng.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { HoldingProxy } from "../../support/network/holding-proxy.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

@@ -1,6 +1,6 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";

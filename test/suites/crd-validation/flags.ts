@@ -1,4 +1,4 @@
-import { OPTION_GROUPS } from "../../../server/config/flags/options.ts";
+import { OPTION_GROUPS } from "../../../server/process/config/flags/options.ts";
 import type { BareApiServer } from "../../support/kubernetes/bare-api-server.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { cluster } from "./manifests.ts";

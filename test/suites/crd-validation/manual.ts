@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { decodePolicy } from "../../../server/config/sources/decode-policy.ts";
+import { decodePolicy } from "../../../server/process/config/sources/decode-policy.ts";
 import { isObject } from "../../support/fake-kube/json-object.ts";
 import { manualPages } from "../../support/docs/manual.ts";
 import { template } from "../chart/helm.ts";

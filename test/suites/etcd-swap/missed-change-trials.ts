@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { status } from "@grpc/grpc-js";
-import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
-import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { Membership } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import { WriteLoad } from "../../support/clients/write-load.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import { Cluster, type ClusterMember, type ClusterOptions } from "../../support/members/cluster.ts";

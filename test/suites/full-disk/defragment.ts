@@ -1,4 +1,4 @@
-import { KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";

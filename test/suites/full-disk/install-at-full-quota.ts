@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { quotaBytes } from "../../../operator/resources/pod/server-arguments.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";

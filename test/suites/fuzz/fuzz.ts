@@ -1,4 +1,4 @@
-import { seededRandom, type Random } from "../../../server/base/prng.ts";
+import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
 import { Cluster } from "../../support/members/cluster.ts";
 import { mebibytes, processMemory } from "../../support/processes/process-stats.ts";
 import { serverBinary } from "../../support/members/server-binary.ts";

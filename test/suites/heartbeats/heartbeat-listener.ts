@@ -1,9 +1,9 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { hexId } from "../../../server/base/ids.ts";
-import { Cluster } from "../../../server/proto/gen/rpc_pb.js";
-import { raftHeaders } from "../../../server/transport/network-identity.ts";
+import { hexId } from "../../../server/lib/base/ids.ts";
+import { Cluster } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { raftHeaders } from "../../../server/consensus/transport/network-identity.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { raisePriority } from "../../support/processes/raise-priority.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";

@@ -4,7 +4,7 @@ import {
   Compare_CompareTarget,
   KV,
   Maintenance,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";
 import { filledKey } from "../../support/clients/fill-keys.ts";
 import { mebibytes } from "../../support/processes/process-stats.ts";

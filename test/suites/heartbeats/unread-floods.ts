@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { KV, Maintenance, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Maintenance, Watch } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { GreedyHost, GREETING, rawCall, WEBSOCKET_REQUEST, type RawCall } from "../../support/network/greedy-host.ts";
 import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame } from "../../support/network/http2-frames.ts";

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
-import { Auth } from "../../../server/proto/gen/rpc_pb.js";
+import { Auth } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { Cluster } from "../../support/members/cluster.ts";
 import { serverBinary, type ServerBinary } from "../../support/members/server-binary.ts";
 import { serverOption, suiteCommand } from "../../support/harness/suite-command.ts";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../server/base/assert.ts";
-import { seededRandom } from "../../../server/base/prng.ts";
-import { KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { must } from "../../../server/lib/base/assert.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
+import { KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { median } from "../../bench/shared/summary.ts";
 import type { EtcdClient } from "../../support/clients/etcd-client.ts";
 import { FILLED_VALUE_BYTES, filledKey, fillKeys } from "../../support/clients/fill-keys.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster as ClusterService } from "../../../server/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
 import type { ServerBinary } from "../../support/members/server-binary.ts";

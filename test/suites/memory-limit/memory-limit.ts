@@ -2,7 +2,12 @@ import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { status, type ServiceError } from "@grpc/grpc-js";
 import { seriesValue } from "../../../operator/types/metrics-text.ts";
-import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import {
+  AlarmRequest_AlarmAction as AlarmAction,
+  KV,
+  Lease,
+  Maintenance,
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";

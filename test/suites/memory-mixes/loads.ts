@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
-import { messagePrefix, PREFIX_BYTES } from "../../../server/grpc/message-reader.ts";
+import { messagePrefix, PREFIX_BYTES } from "../../../server/api/grpc/message-reader.ts";
 import {
   Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
@@ -9,8 +9,8 @@ import {
   Lease,
   Maintenance,
   Watch,
-} from "../../../server/proto/gen/rpc_pb.js";
-import { Lock } from "../../../server/proto/gen/v3lock_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Lock } from "../../../server/lib/proto/gen/v3lock_pb.js";
 import { rawCall } from "../../support/network/greedy-host.ts";
 
 /** A client that reads at this rate must never be closed. */

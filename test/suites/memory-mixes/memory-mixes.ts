@@ -1,8 +1,8 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Option } from "commander";
-import { POLL_MS, STALL_POLLS } from "../../../server/memory/client-limits.ts";
-import { KV, Lease, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
+import { POLL_MS, STALL_POLLS } from "../../../server/lib/memory/client-limits.ts";
+import { KV, Lease, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
 import {
   keepOption,
   parseNumber,

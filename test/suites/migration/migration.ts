@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom } from "../../../server/base/prng.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
 import { BEFORE_FORMAT_4 } from "../../integration/promises/releases.ts";
 import { fillKeys } from "../../support/clients/fill-keys.ts";

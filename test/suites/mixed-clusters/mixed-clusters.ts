@@ -2,7 +2,7 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
-import { Lease } from "../../../server/proto/gen/rpc_pb.js";
+import { Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import { OpenSessions } from "../../support/clients/open-sessions.ts";
 import { FaultMachines } from "../../support/faults/fault-machines.ts";

@@ -1,5 +1,5 @@
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, details } from "../../support/clients/etcd-client.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";

@@ -4,9 +4,9 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { createServer as createHttpsServer } from "node:https";
 import { secretText, type SecretData } from "../../../operator/certificates/secret-data.ts";
 import { PORTS } from "../../../operator/types/names.ts";
-import { Membership } from "../../../server/proto/gen/kvorum_membership_pb.js";
-import { Cluster, KV, Maintenance } from "../../../server/proto/gen/rpc_pb.js";
-import { RpcError } from "../../../server/rpc/status.ts";
+import { Membership } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import { Cluster, KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { RpcError } from "../../../server/lib/rpc/status.ts";
 import type { SimulatedMembers } from "../../simulation/operator/controllers/simulated-members.ts";
 import { methodDefinition } from "../../support/operator/fake-etcd.ts";
 

@@ -1,11 +1,11 @@
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hexId } from "../../../server/base/ids.ts";
-import type { MemberStep } from "../../../server/main/pod/member-run.ts";
-import type { IdentityResponse } from "../../../server/main/pod/phase.ts";
-import { permitFromJson } from "../../../server/data-dir/permits/permit.ts";
-import { permittedMember } from "../../../server/data-dir/permits/permitted-member.ts";
+import { hexId } from "../../../server/lib/base/ids.ts";
+import type { MemberStep } from "../../../server/process/pod/member-run.ts";
+import type { IdentityResponse } from "../../../server/process/operator-endpoints/phase.ts";
+import { permitFromJson } from "../../../server/member/data-dir/permits/permit.ts";
+import { permittedMember } from "../../../server/member/data-dir/permits/permitted-member.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { ManualOperator } from "../../support/operator/manual-operator.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";

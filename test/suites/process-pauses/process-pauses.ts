@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom, type Random } from "../../../server/base/prng.ts";
+import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
 import { Client } from "../../../server/client/client.ts";
 import { watchChanges } from "../../../server/client/watch-changes.ts";
 import { Cluster } from "../../support/members/cluster.ts";

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { haproxyCommand } from "../../../tools/programs/load-balancers.ts";
 import { EtcdClient } from "../../support/clients/etcd-client.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";

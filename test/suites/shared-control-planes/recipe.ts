@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { must } from "../../../server/base/assert.ts";
-import { quantityValue } from "../../../server/base/quantity.ts";
-import { parseDuration } from "../../../server/config/values/duration.ts";
+import { must } from "../../../server/lib/base/assert.ts";
+import { quantityValue } from "../../../server/lib/base/quantity.ts";
+import { parseDuration } from "../../../server/process/config/values/duration.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
 const PAGE = "docs/server/kube-apiserver.md";

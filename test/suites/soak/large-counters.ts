@@ -3,7 +3,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { Client } from "../../../server/client/client.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { contentsOf } from "../../support/clients/comparable-responses.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "../../../server/client/client.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { contentsOf } from "../../support/clients/comparable-responses.ts";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { TEST_SEED } from "../../support/harness/test-seed.ts";

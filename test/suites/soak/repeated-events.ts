@@ -1,4 +1,4 @@
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
 import type { Cluster } from "../../support/members/cluster.ts";
 import { agreedLeader } from "../../support/members/leadership.ts";

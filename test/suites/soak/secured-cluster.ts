@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { Client } from "../../../server/client/client.ts";
 import { prefixEnd } from "../../../server/client/prefix-end.ts";
 import type { UserLogin } from "../../../server/client/login.ts";
-import { Permission_Type } from "../../../server/proto/gen/auth_pb.js";
+import { Permission_Type } from "../../../server/lib/proto/gen/auth_pb.js";
 import { bytes } from "../../support/clients/etcd-client.ts";
 import { PolicyVolume } from "../../support/kubernetes/policy-volume.ts";
 import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";

@@ -1,6 +1,6 @@
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { issueCertificate } from "../../../server/host/x509/issue-certificate.ts";
+import { issueCertificate } from "../../../server/security/x509/issue-certificate.ts";
 import type { ClientTls } from "../../support/clients/etcd-client.ts";
 import { createCompanyCA, type CompanyCA } from "../../support/operator/provided-secrets.ts";
 

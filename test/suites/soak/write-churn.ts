@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
-import { must } from "../../../server/base/assert.ts";
-import { equalBytes } from "../../../server/base/bytes.ts";
-import { KV } from "../../../server/proto/gen/rpc_pb.js";
+import { must } from "../../../server/lib/base/assert.ts";
+import { equalBytes } from "../../../server/lib/base/bytes.ts";
+import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";
 import { PATIENT } from "./soak-part.ts";
 

@@ -1,4 +1,4 @@
-import { KV, Watch } from "../../../server/proto/gen/rpc_pb.js";
+import { KV, Watch } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { CpuCgroup } from "../../support/faults/cpu-cgroup.ts";
 import { MachineChanges } from "../../support/faults/machine-changes.ts";
 import { delayingProxy } from "./delaying-proxy.ts";

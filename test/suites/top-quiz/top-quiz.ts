@@ -3,7 +3,7 @@ import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual, promisify } from "node:util";
-import { seededRandom } from "../../../server/base/prng.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
 import { Connection } from "../../support/clients/raw-connection.ts";
 import { parseNumber, seedOption, suiteCommand } from "../../support/harness/suite-command.ts";
 import { Verdicts } from "../../support/harness/verdicts.ts";

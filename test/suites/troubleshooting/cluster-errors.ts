@@ -1,5 +1,5 @@
 import { readFileSync, rmSync } from "node:fs";
-import { MAX_QUEUED_PROPOSALS } from "../../../server/replica/proposals.ts";
+import { MAX_QUEUED_PROPOSALS } from "../../../server/member/tasks/proposals.ts";
 import { details } from "../../support/clients/etcd-client.ts";
 import { agreedLeader, transferLeadership } from "../../support/members/leadership.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";

@@ -6,7 +6,7 @@ import { takeBackup } from "../../../operator/backup/operations/take-backup.ts";
 import { verifyBackup } from "../../../operator/backup/operations/verify-backup.ts";
 import { VolumeStore } from "../../../operator/backup/store/volume-store.ts";
 import { snapshotKey } from "../../../operator/types/backup/backup-layout.ts";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
 import { tempFolder } from "../harness/temp-folder.ts";
 import { snapshotMember } from "./snapshot-member.ts";
 import { testJobDependencies } from "./test-job-dependencies.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { KUBERNETES_MINOR, kubernetesBinaryForVersion } from "../../../tools/kubernetes/binaries.ts";
 import { freePorts } from "../network/free-ports.ts";
 import { waitUntil } from "../time/wait-until.ts";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { ClusterMember, freeAddresses } from "../members/cluster.ts";
 import { serverBinary } from "../members/server-binary.ts";
 import { LoggedProcess } from "../processes/logged-process.ts";

@@ -3,7 +3,7 @@ import {
   issueCertificate,
   type CertificateRequest,
   type IssuedCertificate,
-} from "../../../server/host/x509/issue-certificate.ts";
+} from "../../../server/security/x509/issue-certificate.ts";
 
 const DAY_MS = 86_400_000;
 

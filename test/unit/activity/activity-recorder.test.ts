@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { HeavyHitters } from "../../../server/activity/heavy-hitters.ts";
+import { HeavyHitters } from "../../../server/api/activity/heavy-hitters.ts";
 import { collectGarbage } from "../../support/harness/collect-garbage.ts";
 import { testRecorder } from "./test-recorder.ts";
 

@@ -3,7 +3,7 @@ import {
   AlarmRequest_AlarmAction as Action,
   AlarmResponseSchema,
   AlarmType,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { TestMachine } from "../../support/storage/test-machine.ts";
 
 test.each([

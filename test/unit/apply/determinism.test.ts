@@ -6,7 +6,7 @@ import {
   AlarmType,
   Compare_CompareTarget as Target,
   file_rpc,
-} from "../../../server/proto/gen/rpc_pb.js";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 import type { RequestInit } from "../../support/storage/test-machine.ts";
 

@@ -1,8 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
-import { choosePath } from "../../../server/apply/txn.ts";
-import { Pace } from "../../../server/base/pace.ts";
-import { TxnRequestSchema, TxnResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { choosePath } from "../../../server/state/apply/txn.ts";
+import { Pace } from "../../../server/lib/base/pace.ts";
+import { TxnRequestSchema, TxnResponseSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 const op = (kind, value) => ({ request: { case: `request${kind}`, value } });

@@ -1,7 +1,11 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { COMPATIBILITIES } from "../../../server/base/compatibility.ts";
-import { DeleteRangeResponseSchema, RangeResponseSchema, TxnResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { COMPATIBILITIES } from "../../../server/lib/base/compatibility.ts";
+import {
+  DeleteRangeResponseSchema,
+  RangeResponseSchema,
+  TxnResponseSchema,
+} from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, TestMachine, text } from "../../support/storage/test-machine.ts";
 
 const ALL = { key: bytes("a"), rangeEnd: bytes("z") };

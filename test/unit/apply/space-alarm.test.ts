@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { DomainError } from "../../../server/base/domain-error.ts";
-import { pause } from "../../../server/ports/pause.ts";
-import { SpaceAlarm } from "../../../server/replica/space-alarm.ts";
+import { DomainError } from "../../../server/lib/base/domain-error.ts";
+import { pause } from "../../../server/lib/ports/pause.ts";
+import { SpaceAlarm } from "../../../server/member/tasks/space-alarm.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { TestMachine } from "../../support/storage/test-machine.ts";

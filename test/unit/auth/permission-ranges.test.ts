@@ -1,6 +1,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { isValidPermission, PermissionRanges, type RequestKeyRange } from "../../../server/auth/permission-ranges.ts";
+import {
+  isValidPermission,
+  PermissionRanges,
+  type RequestKeyRange,
+} from "../../../server/state/auth/permission-ranges.ts";
 import { bytes } from "../../support/storage/test-machine.ts";
 
 function keys(key: string, rangeEnd = ""): RequestKeyRange {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { COMPATIBILITIES } from "../../../server/base/compatibility.ts";
+import { COMPATIBILITIES } from "../../../server/lib/base/compatibility.ts";
 import { PINS } from "../../../tools/pins.ts";
 
 // Scanners judge a member by this version, so it must not lag behind the release that the tests compare Kvorum with.

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { must } from "../../../server/base/assert.ts";
+import { must } from "../../../server/lib/base/assert.ts";
 import { comparisonTable } from "../../bench/shared/comparison-table.ts";
 import { CASES, describeExtent, type SteadyCase } from "../../bench/steady/cases.ts";
 import { steadyLayout } from "../../bench/steady/layout.ts";

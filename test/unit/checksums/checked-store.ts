@@ -1,9 +1,9 @@
-import { bucketKey, INDEX_PAGES_FROM } from "../../../server/backend/buckets.ts";
-import { forEachRow } from "../../../server/backend/read-ahead.ts";
-import { rowKey } from "../../../server/backend/revision.ts";
-import { byteString, bytesOf } from "../../../server/base/byte-string.ts";
-import { CheckedRows, writeFirstGroups } from "../../../server/checksums/checked-rows.ts";
-import { readGroups } from "../../../server/checksums/row-groups.ts";
+import { bucketKey, INDEX_PAGES_FROM } from "../../../server/storage/backend/buckets.ts";
+import { forEachRow } from "../../../server/storage/backend/read-ahead.ts";
+import { rowKey } from "../../../server/storage/backend/revision.ts";
+import { byteString, bytesOf } from "../../../server/lib/base/byte-string.ts";
+import { CheckedRows, writeFirstGroups } from "../../../server/storage/checksums/checked-rows.ts";
+import { readGroups } from "../../../server/storage/checksums/row-groups.ts";
 import { MemoryStore } from "../../support/storage/memory-store.ts";
 
 export const EVERYTHING = { from: Uint8Array.of(0), to: undefined };

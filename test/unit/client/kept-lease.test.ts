@@ -6,8 +6,8 @@ import {
   LeaseKeepAliveResponseSchema,
   type LeaseKeepAliveRequestSchema,
   type LeaseKeepAliveResponse,
-} from "../../../server/proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../../server/rpc/status.ts";
+} from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../../../server/lib/rpc/status.ts";
 import { ManualTiming, settled } from "../../support/time/manual-timing.ts";
 import { ScriptedStream } from "../../support/clients/scripted-stream.ts";
 

@@ -5,8 +5,8 @@ import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/p
 import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../server/client/client.ts";
 import { watchChanges } from "../../../server/client/watch-changes.ts";
-import { WatchRequestSchema, WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { Code } from "../../../server/rpc/status.ts";
+import { WatchRequestSchema, WatchResponseSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Code } from "../../../server/lib/rpc/status.ts";
 
 type Response = MessageInitShape<typeof WatchResponseSchema>;
 

@@ -5,11 +5,11 @@ import { createServer, type AddressInfo } from "node:net";
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "../../../server/client/client.ts";
-import { GrpcServer } from "../../../server/grpc/grpc-server.ts";
-import { createTracer } from "../../../server/main/create-tracer.ts";
-import { KV, PutRequestSchema, PutResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { Upstream } from "../../../server/proxy/upstream/upstream.ts";
-import { bindService } from "../../../server/rpc/service.ts";
+import { GrpcServer } from "../../../server/api/grpc/grpc-server.ts";
+import { createTracer } from "../../../server/process/lifecycle/create-tracer.ts";
+import { KV, PutRequestSchema, PutResponseSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Upstream } from "../../../server/api/proxy/upstream/upstream.ts";
+import { bindService } from "../../../server/lib/rpc/service.ts";
 import { SpanCollector } from "../../conformance/services/span-collector.ts";
 import { strictGuard } from "../../support/harness/strict-guard.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { FastElection } from "../../../server/consensus/fast-election.ts";
+import { FastElection } from "../../../server/consensus/driver/fast-election.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { RawNodeGroup } from "../raft/raw-node-group.ts";
 

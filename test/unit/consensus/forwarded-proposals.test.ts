@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { ForwardedProposals } from "../../../server/consensus/forwarded-proposals.ts";
-import { EntryType, MessageType, type Message } from "../../../server/proto/raft-message.ts";
-import { makeMessage } from "../../../server/raft/make-message.ts";
+import { ForwardedProposals } from "../../../server/consensus/driver/forwarded-proposals.ts";
+import { EntryType, MessageType, type Message } from "../../../server/lib/proto/raft-message.ts";
+import { makeMessage } from "../../../server/consensus/raft/make-message.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 function proposal(text: string): Message {

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { ImpairmentDetector } from "../../../server/consensus/impairment-detector.ts";
-import { MessageType } from "../../../server/proto/raft-message.ts";
-import { emptyConfiguration } from "../../../server/raft/configuration.ts";
-import { makeMessage } from "../../../server/raft/make-message.ts";
+import { ImpairmentDetector } from "../../../server/consensus/driver/impairment-detector.ts";
+import { MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { emptyConfiguration } from "../../../server/consensus/raft/configuration.ts";
+import { makeMessage } from "../../../server/consensus/raft/make-message.ts";
 import { TestLeadership } from "../../support/members/test-leadership.ts";
 
 const { Heartbeat, HeartbeatResp } = MessageType;

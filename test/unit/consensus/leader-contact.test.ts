@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { LeaderContact } from "../../../server/consensus/leader-contact.ts";
-import { Leadership } from "../../../server/consensus/leadership.ts";
-import { MessageType } from "../../../server/proto/raft-message.ts";
-import { emptyConfiguration } from "../../../server/raft/configuration.ts";
-import { makeMessage } from "../../../server/raft/make-message.ts";
+import { LeaderContact } from "../../../server/consensus/driver/leader-contact.ts";
+import { Leadership } from "../../../server/consensus/driver/leadership.ts";
+import { MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { emptyConfiguration } from "../../../server/consensus/raft/configuration.ts";
+import { makeMessage } from "../../../server/consensus/raft/make-message.ts";
 import { FakeConfirmation } from "../../support/members/test-leadership.ts";
 
 const TERM = 5;

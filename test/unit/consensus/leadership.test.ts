@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Leadership } from "../../../server/consensus/leadership.ts";
-import { PauseDetector } from "../../../server/consensus/pause-detector.ts";
+import { Leadership } from "../../../server/consensus/driver/leadership.ts";
+import { PauseDetector } from "../../../server/consensus/driver/pause-detector.ts";
 import { FakeConfirmation } from "../../support/members/test-leadership.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { LogCompactor } from "../../../server/consensus/log-compactor.ts";
-import { EntryType } from "../../../server/proto/raft-message.ts";
-import { MemoryStorage } from "../../../server/raft/memory-storage.ts";
+import { LogCompactor } from "../../../server/consensus/driver/log-compactor.ts";
+import { EntryType } from "../../../server/lib/proto/raft-message.ts";
+import { MemoryStorage } from "../../../server/consensus/raft/memory-storage.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 

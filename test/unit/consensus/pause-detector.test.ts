@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { PauseDetector, type Pause } from "../../../server/consensus/pause-detector.ts";
+import { PauseDetector, type Pause } from "../../../server/consensus/driver/pause-detector.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** Returns the pauses that a check finds after `change`. */

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { must } from "../../../server/base/assert.ts";
-import { AppliedIndex } from "../../../server/replica/applied-index.ts";
-import { MAX_READERS, ReadBarrier } from "../../../server/consensus/read-barrier.ts";
+import { must } from "../../../server/lib/base/assert.ts";
+import { AppliedIndex } from "../../../server/member/tasks/applied-index.ts";
+import { MAX_READERS, ReadBarrier } from "../../../server/consensus/driver/read-barrier.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);

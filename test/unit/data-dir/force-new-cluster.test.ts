@@ -1,15 +1,15 @@
 import { expect, test } from "vitest";
-import { forceNewCluster } from "../../../server/data-dir/force-new-cluster.ts";
-import type { RecoveredLog } from "../../../server/ports/log.ts";
+import { forceNewCluster } from "../../../server/member/data-dir/force-new-cluster.ts";
+import type { RecoveredLog } from "../../../server/lib/ports/log.ts";
 import {
   ConfChangeTransition,
   ConfChangeType,
   EntryType,
   type ConfState,
   type Entry,
-} from "../../../server/proto/raft-message.ts";
-import { confChangeOfEntry, entryOfConfChange, leaveJointChange } from "../../../server/raft/conf-change.ts";
-import type { WalAppend } from "../../../server/wal/wal.ts";
+} from "../../../server/lib/proto/raft-message.ts";
+import { confChangeOfEntry, entryOfConfChange, leaveJointChange } from "../../../server/consensus/raft/conf-change.ts";
+import type { WalAppend } from "../../../server/storage/wal/wal.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 
 const SELF = 1n;

@@ -1,16 +1,16 @@
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { must } from "../../../server/base/assert.ts";
-import { bucketKey, META } from "../../../server/backend/buckets.ts";
-import { seededRandom } from "../../../server/base/prng.ts";
-import { readSmallFile } from "../../../server/files/durable-file.ts";
-import { dataFolder } from "../../../server/data-dir/data-folder.ts";
-import { hasStoredMembership } from "../../../server/data-dir/safeguards/inspect-data.ts";
-import { recover } from "../../../server/data-dir/recover.ts";
-import type { Recovered, RecoverOptions } from "../../../server/data-dir/recovered.ts";
-import type { Logger } from "../../../server/ports/logger.ts";
-import type { PeerCalls } from "../../../server/ports/network.ts";
-import { walExists } from "../../../server/wal/wal.ts";
+import { must } from "../../../server/lib/base/assert.ts";
+import { bucketKey, META } from "../../../server/storage/backend/buckets.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
+import { readSmallFile } from "../../../server/storage/disk/durable-file.ts";
+import { dataFolder } from "../../../server/member/data-dir/data-folder.ts";
+import { hasStoredMembership } from "../../../server/member/data-dir/safeguards/inspect-data.ts";
+import { recover } from "../../../server/member/data-dir/recover.ts";
+import type { Recovered, RecoverOptions } from "../../../server/member/data-dir/recovered.ts";
+import type { Logger } from "../../../server/lib/ports/logger.ts";
+import type { PeerCalls } from "../../../server/lib/ports/network.ts";
+import { walExists } from "../../../server/storage/wal/wal.ts";
 import { MACHINE_OPTIONS } from "../../support/storage/test-machine.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 import { processDisk } from "../../simulation/cluster/process-disk.ts";
@@ -18,7 +18,7 @@ import { SimulatedProcess } from "../../simulation/cluster/simulated-process.ts"
 import { SimulatedStores } from "../../simulation/cluster/simulated-stores.ts";
 import { VirtualTime } from "../../simulation/cluster/virtual-time.ts";
 import { watchOrder } from "./watch-order.ts";
-import { DiskError, noSpaceError } from "../../../server/ports/disk-error.ts";
+import { DiskError, noSpaceError } from "../../../server/lib/ports/disk-error.ts";
 import { toOlderFormat } from "../../support/storage/older-format.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };

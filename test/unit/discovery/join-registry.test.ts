@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { registryKeys, type RegisteredMember } from "../../../server/discovery/discovery-registry.ts";
-import { joinRegistry, type Registry } from "../../../server/discovery/join-registry.ts";
+import { registryKeys, type RegisteredMember } from "../../../server/process/discovery/discovery-registry.ts";
+import { joinRegistry, type Registry } from "../../../server/process/discovery/join-registry.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 

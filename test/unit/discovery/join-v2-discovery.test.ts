@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { joinV2Discovery } from "../../../server/discovery/join-v2-discovery.ts";
+import { joinV2Discovery } from "../../../server/process/discovery/join-v2-discovery.ts";
 import {
   NoV2KeysError,
   UnavailableError,
@@ -7,7 +7,7 @@ import {
   type V2Response,
   type V2Keys,
   type V2Node,
-} from "../../../server/discovery/v2-keys.ts";
+} from "../../../server/process/discovery/v2-keys.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 

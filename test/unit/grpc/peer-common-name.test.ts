@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { ServerTls } from "../../../server/host/tls/tls-files.ts";
+import { ServerTls } from "../../../server/security/tls/tls-files.ts";
 import { TestCA, type CertificateFiles } from "../../support/tls/certificates.ts";
 import { checkHealth, serveHealth } from "../../support/network/health-server.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";

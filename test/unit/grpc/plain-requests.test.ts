@@ -4,7 +4,7 @@ import { connect } from "node:http2";
 import { request as httpsRequest } from "node:https";
 import { credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { ServerTls } from "../../../server/host/tls/tls-files.ts";
+import { ServerTls } from "../../../server/security/tls/tls-files.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { checkHealth, serveHealth } from "../../support/network/health-server.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { PolicyWarnings } from "../../../server/main/policy/policy-warnings.ts";
-import { parsePolicy } from "../../../server/policy/parse-policy.ts";
+import { PolicyWarnings } from "../../../server/process/policy-file/policy-warnings.ts";
+import { parsePolicy } from "../../../server/state/policy/parse-policy.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const QUOTA = parsePolicy({ limits: [{ eachUnder: "/", bytes: 1 }] });

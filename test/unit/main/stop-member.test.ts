@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { stopMember } from "../../../server/main/stop-member.ts";
-import { pause } from "../../../server/ports/pause.ts";
+import { stopMember } from "../../../server/process/lifecycle/stop-member.ts";
+import { pause } from "../../../server/lib/ports/pause.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 /** Runs a stop, and returns when each of its steps happened. The last connection closes `closeAfterMs` into the grace period. */

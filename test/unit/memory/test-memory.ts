@@ -1,7 +1,7 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { CallAccount } from "../../../server/memory/call-account.ts";
-import { POLL_MS, UNLIMITED } from "../../../server/memory/client-limits.ts";
-import { ClientMemory } from "../../../server/memory/client-memory.ts";
+import { CallAccount } from "../../../server/lib/memory/call-account.ts";
+import { POLL_MS, UNLIMITED } from "../../../server/lib/memory/client-limits.ts";
+import { ClientMemory } from "../../../server/lib/memory/client-memory.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 export const MB = 1_000_000;

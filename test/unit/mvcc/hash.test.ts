@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { BUCKETS, bucketKey, type Bucket } from "../../../server/backend/buckets.ts";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { readDatabase } from "../../../server/snapshot/snapshot-file.ts";
+import { BUCKETS, bucketKey, type Bucket } from "../../../server/storage/backend/buckets.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import { readDatabase } from "../../../server/storage/snapshot/snapshot-file.ts";
 import { goldenFile, goldenPath } from "../../support/harness/golden.ts";
 import { gather } from "../../support/storage/snapshot-rows.ts";
 import { TestMachine } from "../../support/storage/test-machine.ts";

@@ -1,12 +1,12 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { rowKey } from "../../../server/backend/revision.ts";
-import { runToCompletion } from "../../../server/base/slices.ts";
-import { HistoryEvents, sharedRevisionCopy } from "../../../server/mvcc/history-events.ts";
-import { decodeRecord, encodeRecord } from "../../../server/mvcc/record-codec.ts";
-import { WatchResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
-import { encodeWatchResponse, putEventOf } from "../../../server/proto/watch-codec.ts";
+import { rowKey } from "../../../server/storage/backend/revision.ts";
+import { runToCompletion } from "../../../server/lib/base/slices.ts";
+import { HistoryEvents, sharedRevisionCopy } from "../../../server/state/mvcc/history-events.ts";
+import { decodeRecord, encodeRecord } from "../../../server/state/mvcc/record-codec.ts";
+import { WatchResponseSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { encodeWatchResponse, putEventOf } from "../../../server/lib/proto/watch-codec.ts";
 import { collectGarbage } from "../../support/harness/collect-garbage.ts";
 import { bytes, text } from "../../support/storage/test-machine.ts";
 

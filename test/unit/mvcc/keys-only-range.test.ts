@@ -1,9 +1,9 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { isIndexOnly, readKeysOnly } from "../../../server/mvcc/keys-only-range.ts";
-import { readRange } from "../../../server/mvcc/range-wire-response.ts";
-import { RangeRequestSchema, RangeResponseSchema } from "../../../server/proto/gen/rpc_pb.js";
+import { isIndexOnly, readKeysOnly } from "../../../server/state/mvcc/keys-only-range.ts";
+import { readRange } from "../../../server/state/mvcc/range-wire-response.ts";
+import { RangeRequestSchema, RangeResponseSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
 
 const key = fc.constantFrom("a", "ab", "b", "c", "c".repeat(200), "d".repeat(20_000));

@@ -7,7 +7,7 @@ import {
   readSnapshot,
   snapshotSize,
   writeSnapshot,
-} from "../../../server/proto/raft-codec-snapshot.ts";
+} from "../../../server/lib/proto/raft-codec-snapshot.ts";
 import {
   decodeEntry,
   decodeHardState,
@@ -15,10 +15,10 @@ import {
   encodeEntry,
   encodeHardState,
   encodeMessage,
-} from "../../../server/proto/raft-codec.ts";
-import { WireReader, WireWriter } from "../../../server/proto/wire.ts";
-import { MessageType } from "../../../server/proto/raft-message.ts";
-import { WireError } from "../../../server/proto/wire-error.ts";
+} from "../../../server/lib/proto/raft-codec.ts";
+import { WireReader, WireWriter } from "../../../server/lib/proto/wire.ts";
+import { MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { WireError } from "../../../server/lib/proto/wire-error.ts";
 import { goldenHex, goldenPath } from "../../support/harness/golden.ts";
 import {
   anyConfState,

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { AppliedIndex } from "../../../server/replica/applied-index.ts";
+import { AppliedIndex } from "../../../server/member/tasks/applied-index.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const stateOf = (promise) =>

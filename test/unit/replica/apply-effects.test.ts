@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { AlarmType } from "../../../server/proto/gen/rpc_pb.js";
-import { ApplyEffects } from "../../../server/replica/apply-effects.ts";
+import { AlarmType } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { ApplyEffects } from "../../../server/member/tasks/apply-effects.ts";
 import { silentLogger } from "../../support/network/peer-member.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 

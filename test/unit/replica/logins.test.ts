@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { AppliedIndex } from "../../../server/replica/applied-index.ts";
-import { Logins } from "../../../server/replica/logins.ts";
+import { AppliedIndex } from "../../../server/member/tasks/applied-index.ts";
+import { Logins } from "../../../server/member/tasks/logins.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const TTL_MS = 300_000;

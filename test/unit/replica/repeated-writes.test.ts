@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { DomainError } from "../../../server/base/domain-error.ts";
-import { Proposals } from "../../../server/replica/proposals.ts";
+import { DomainError } from "../../../server/lib/base/domain-error.ts";
+import { Proposals } from "../../../server/member/tasks/proposals.ts";
 import { FailingCluster, faults } from "../../simulation/cluster/failing-cluster.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 

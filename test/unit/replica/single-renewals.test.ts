@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { DomainError } from "../../../server/base/domain-error.ts";
-import { MAX_PIPELINED_CALLS, MAX_SINGLE_CALLS, SingleRenewals } from "../../../server/replica/single-renewals.ts";
+import { DomainError } from "../../../server/lib/base/domain-error.ts";
+import { MAX_PIPELINED_CALLS, MAX_SINGLE_CALLS, SingleRenewals } from "../../../server/member/tasks/single-renewals.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 const settle = async () => {

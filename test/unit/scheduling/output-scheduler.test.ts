@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { TOTAL_OUTPUT_MS, URGENT_MS } from "../../../server/scheduling/limits.ts";
-import { OutputScheduler } from "../../../server/scheduling/output-scheduler.ts";
-import { SetupShare } from "../../../server/scheduling/setup-share.ts";
+import { TOTAL_OUTPUT_MS, URGENT_MS } from "../../../server/lib/scheduling/limits.ts";
+import { OutputScheduler } from "../../../server/lib/scheduling/output-scheduler.ts";
+import { SetupShare } from "../../../server/lib/scheduling/setup-share.ts";
 import { SteppedLoop } from "../../support/time/stepped-loop.ts";
 
 function newScheduler() {

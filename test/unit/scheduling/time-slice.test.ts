@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { TimeSlice } from "../../../server/scheduling/time-slice.ts";
+import { TimeSlice } from "../../../server/lib/scheduling/time-slice.ts";
 import { SteppedLoop } from "../../support/time/stepped-loop.ts";
 
 test("a loop yields after each slice, and the time that it spends waiting does not count", async () => {

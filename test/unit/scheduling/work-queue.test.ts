@@ -5,9 +5,9 @@ import {
   SHORT_WORK,
   SLICED_WORK,
   type QueueLimits,
-} from "../../../server/scheduling/limits.ts";
-import { requestWork } from "../../../server/scheduling/request-work.ts";
-import { WorkQueue, type Cancellable } from "../../../server/scheduling/work-queue.ts";
+} from "../../../server/lib/scheduling/limits.ts";
+import { requestWork } from "../../../server/lib/scheduling/request-work.ts";
+import { WorkQueue, type Cancellable } from "../../../server/lib/scheduling/work-queue.ts";
 import { SteppedLoop } from "../../support/time/stepped-loop.ts";
 
 function queueWith(limits: QueueLimits) {

@@ -1,7 +1,13 @@
 import { expect, test } from "vitest";
-import { decodeMeta, encodeMeta, getUint64, PAGE_BYTES, setUint64 } from "../../../server/snapshot/bbolt-format.ts";
-import { BboltReader } from "../../../server/snapshot/bbolt-reader.ts";
-import { BboltWriter, encodeMetas } from "../../../server/snapshot/bbolt-writer.ts";
+import {
+  decodeMeta,
+  encodeMeta,
+  getUint64,
+  PAGE_BYTES,
+  setUint64,
+} from "../../../server/storage/snapshot/bbolt-format.ts";
+import { BboltReader } from "../../../server/storage/snapshot/bbolt-reader.ts";
+import { BboltWriter, encodeMetas } from "../../../server/storage/snapshot/bbolt-writer.ts";
 import { gather } from "../../support/storage/snapshot-rows.ts";
 
 /** The offsets of a page's fields, and of those of its first element. */

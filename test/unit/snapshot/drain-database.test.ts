@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { drainDatabase } from "../../../server/snapshot/drain-database.ts";
-import { readDatabase, type SnapshotRow } from "../../../server/snapshot/snapshot-file.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import { drainDatabase } from "../../../server/storage/snapshot/drain-database.ts";
+import { readDatabase, type SnapshotRow } from "../../../server/storage/snapshot/snapshot-file.ts";
 import { goldenFile } from "../../support/harness/golden.ts";
 import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { DECODED_DESCRIPTORS } from "../../../tools/build/decoded-descriptors.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 
-const FOLDER = join(repositoryRoot, "server/proto/gen");
+const FOLDER = join(repositoryRoot, "server/lib/proto/gen");
 
 /**
  * Returns a comparable copy of the descriptors, without the protos that they are built from. An object that was already

@@ -57,7 +57,7 @@ test.each([
   ["test/suites/fuzz/mutate.ts", "one of fuzz, fuzz-short"],
   ["crash-short", '"npm run verify -- crash-short"'],
   ["test/unit/rfat", "check its spelling"],
-  ["server/raft/", "name a test file"],
+  ["server/consensus/raft/", "name a test file"],
 ])("npm test -- %s runs nothing, and advises: %s", (path, advice) => {
   expect(resolvePath(path).reason).toContain(advice);
 });

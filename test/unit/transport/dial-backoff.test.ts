@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { DialBackoff } from "../../../server/transport/dial-backoff.ts";
+import { DialBackoff } from "../../../server/consensus/transport/dial-backoff.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 describe("DialBackoff", () => {

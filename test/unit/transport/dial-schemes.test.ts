@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
-import { parseServerUrls } from "../../../server/config/values/server-url.ts";
-import { clientTls, ServerTls } from "../../../server/host/tls/tls-files.ts";
-import { PeerPort } from "../../../server/main/listeners/peer-port.ts";
-import type { PeerSecurity } from "../../../server/transport/dial-schemes.ts";
-import { PeerClient } from "../../../server/transport/peer-client.ts";
+import { parseServerUrls } from "../../../server/process/config/values/server-url.ts";
+import { clientTls, ServerTls } from "../../../server/security/tls/tls-files.ts";
+import { PeerPort } from "../../../server/process/listeners/peer-port.ts";
+import type { PeerSecurity } from "../../../server/consensus/transport/dial-schemes.ts";
+import { PeerClient } from "../../../server/consensus/transport/peer-client.ts";
 import { TestCA } from "../../support/tls/certificates.ts";
 import { freePorts } from "../../support/network/free-ports.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";

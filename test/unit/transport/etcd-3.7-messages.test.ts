@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { hexId } from "../../../server/base/ids.ts";
-import { decodeMessage } from "../../../server/proto/raft-codec.ts";
-import { EntryType, MessageType, type Message } from "../../../server/proto/raft-message.ts";
-import { MessageDecoder, MsgAppDecoder } from "../../../server/transport/message-codec.ts";
+import { hexId } from "../../../server/lib/base/ids.ts";
+import { decodeMessage } from "../../../server/lib/proto/raft-codec.ts";
+import { EntryType, MessageType, type Message } from "../../../server/lib/proto/raft-message.ts";
+import { MessageDecoder, MsgAppDecoder } from "../../../server/consensus/transport/message-codec.ts";
 import { goldenFile } from "../../support/harness/golden.ts";
 import { text } from "../../support/storage/test-machine.ts";
 

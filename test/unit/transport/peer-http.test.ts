@@ -1,13 +1,13 @@
 import { request } from "node:http";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DomainError, type Fault } from "../../../server/base/domain-error.ts";
-import { nodeClock } from "../../../server/host/node-clock.ts";
-import { EntryType, MessageType } from "../../../server/proto/raft-message.ts";
-import { encodeMessage } from "../../../server/proto/raft-codec.ts";
-import { encodeMessageFrame } from "../../../server/transport/message-codec.ts";
-import { PeerClient } from "../../../server/transport/peer-client.ts";
-import { MAX_CALLS } from "../../../server/transport/call-limiter.ts";
-import { peerCalls } from "../../../server/transport/peer-calls.ts";
+import { DomainError, type Fault } from "../../../server/lib/base/domain-error.ts";
+import { nodeClock } from "../../../server/lib/system/node-clock.ts";
+import { EntryType, MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { encodeMessage } from "../../../server/lib/proto/raft-codec.ts";
+import { encodeMessageFrame } from "../../../server/consensus/transport/message-codec.ts";
+import { PeerClient } from "../../../server/consensus/transport/peer-client.ts";
+import { MAX_CALLS } from "../../../server/consensus/transport/call-limiter.ts";
+import { peerCalls } from "../../../server/consensus/transport/peer-calls.ts";
 import { RawNodeGroup } from "../raft/raw-node-group.ts";
 import { goldenHex } from "../../support/harness/golden.ts";
 import {

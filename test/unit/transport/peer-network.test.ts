@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import type { SnapshotBody } from "../../../server/ports/network.ts";
-import { EntryType, MessageType, type Entry, type Message } from "../../../server/proto/raft-message.ts";
-import { MAX_RESPONSE_MS } from "../../../server/transport/proposal-withdrawal.ts";
-import { MAX_QUEUED_BYTES, type StreamKind } from "../../../server/transport/stream-writer.ts";
+import type { SnapshotBody } from "../../../server/lib/ports/network.ts";
+import { EntryType, MessageType, type Entry, type Message } from "../../../server/lib/proto/raft-message.ts";
+import { MAX_RESPONSE_MS } from "../../../server/consensus/transport/proposal-withdrawal.ts";
+import { MAX_QUEUED_BYTES, type StreamKind } from "../../../server/consensus/transport/stream-writer.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import {
   CLUSTER,

@@ -1,16 +1,16 @@
 import dns from "node:dns";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { NodeId } from "../../../server/base/ids.ts";
-import { nodeClock } from "../../../server/host/node-clock.ts";
-import { clientTls } from "../../../server/host/tls/tls-files.ts";
-import { PeerClient } from "../../../server/transport/peer-client.ts";
+import type { NodeId } from "../../../server/lib/base/ids.ts";
+import { nodeClock } from "../../../server/lib/system/node-clock.ts";
+import { clientTls } from "../../../server/security/tls/tls-files.ts";
+import { PeerClient } from "../../../server/consensus/transport/peer-client.ts";
 import {
   fixedLookup,
   MAX_ADDRESS_AGE_MS,
   PodAddresses,
   sourceAddress,
-} from "../../../server/transport/pod-addresses.ts";
+} from "../../../server/consensus/transport/pod-addresses.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { N1, N2, N3, silentLogger, TestMember, waitUntilConnected } from "../../support/network/peer-member.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";

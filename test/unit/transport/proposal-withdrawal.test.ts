@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { MAX_RESPONSE_MS, ProposalWithdrawal } from "../../../server/transport/proposal-withdrawal.ts";
+import { MAX_RESPONSE_MS, ProposalWithdrawal } from "../../../server/consensus/transport/proposal-withdrawal.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 
 function setUp() {

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import type { ClientRequest } from "node:http";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { MessageType } from "../../../server/proto/raft-message.ts";
-import { PeerClient } from "../../../server/transport/peer-client.ts";
+import { MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { PeerClient } from "../../../server/consensus/transport/peer-client.ts";
 import { ManualClock } from "../../support/time/manual-clock.ts";
 import { connectedPair, message, N2 } from "../../support/network/peer-member.ts";
 

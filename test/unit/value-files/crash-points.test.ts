@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { decodeRevision } from "../../../server/backend/revision.ts";
-import { seededRandom } from "../../../server/base/prng.ts";
+import { decodeRevision } from "../../../server/storage/backend/revision.ts";
+import { seededRandom } from "../../../server/lib/base/prng.ts";
 import { TEST_SEED } from "../../support/harness/test-seed.ts";
 import { readAll, record, recordKey, RECORDS, settle, StoreMachine } from "./store-machine.ts";
 

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { FileTable } from "../../../server/value-files/file-table.ts";
+import { FileTable } from "../../../server/storage/value-files/file-table.ts";
 import { MemoryStore } from "../../support/storage/memory-store.ts";
 
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);

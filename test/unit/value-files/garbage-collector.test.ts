@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { DiskError } from "../../../server/ports/disk-error.ts";
+import { DiskError } from "../../../server/lib/ports/disk-error.ts";
 import { diskRangeReader } from "../../support/storage/disk-range-reader.ts";
 import {
   FOLDER,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { openDiskStore } from "../../../server/host/store/open-store.ts";
+import { openDiskStore } from "../../../server/storage/store/open-store.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { put } from "./store-machine.ts";
 

@@ -1,11 +1,11 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/host/disk/node-disk.ts";
-import { decodeEntryRequest } from "../../../server/proto/nested-requests.ts";
-import { EntryType } from "../../../server/proto/raft-message.ts";
-import { readWal, type WalItem } from "../../../server/wal/wal-contents.ts";
-import { Wal } from "../../../server/wal/wal.ts";
+import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
+import { decodeEntryRequest } from "../../../server/lib/proto/nested-requests.ts";
+import { EntryType } from "../../../server/lib/proto/raft-message.ts";
+import { readWal, type WalItem } from "../../../server/storage/wal/wal-contents.ts";
+import { Wal } from "../../../server/storage/wal/wal.ts";
 import { goldenFile, goldenPath } from "../../support/harness/golden.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 import { asGoContents, type GoContents, writeSampleLog } from "../../support/storage/wal-sample.ts";

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { writeDurableFile } from "../../../server/files/durable-file.ts";
-import { DiskError, noSpaceError } from "../../../server/ports/disk-error.ts";
-import { SegmentFiles } from "../../../server/wal/segment-files.ts";
-import { parseSegmentNames } from "../../../server/wal/segment-name.ts";
-import { PREPARED_FILE, SegmentPreparer } from "../../../server/wal/segment-preparer.ts";
-import { verifyWal } from "../../../server/wal/verify-wal.ts";
-import { removeWal, Wal } from "../../../server/wal/wal.ts";
+import { writeDurableFile } from "../../../server/storage/disk/durable-file.ts";
+import { DiskError, noSpaceError } from "../../../server/lib/ports/disk-error.ts";
+import { SegmentFiles } from "../../../server/storage/wal/segment-files.ts";
+import { parseSegmentNames } from "../../../server/storage/wal/segment-name.ts";
+import { PREPARED_FILE, SegmentPreparer } from "../../../server/storage/wal/segment-preparer.ts";
+import { verifyWal } from "../../../server/storage/wal/verify-wal.ts";
+import { removeWal, Wal } from "../../../server/storage/wal/wal.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 import { writeSampleLog } from "../../support/storage/wal-sample.ts";
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { readLogTail, writeShortLog } from "../../../server/wal/log-tail.ts";
-import { RecordType, RecordWriter } from "../../../server/wal/record.ts";
-import { segmentName } from "../../../server/wal/segment-name.ts";
-import { Wal } from "../../../server/wal/wal.ts";
+import { readLogTail, writeShortLog } from "../../../server/storage/wal/log-tail.ts";
+import { RecordType, RecordWriter } from "../../../server/storage/wal/record.ts";
+import { segmentName } from "../../../server/storage/wal/segment-name.ts";
+import { Wal } from "../../../server/storage/wal/wal.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 const metadata = Uint8Array.of(8, 1);

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Entry } from "../../../server/proto/raft-message.ts";
-import { Wal } from "../../../server/wal/wal.ts";
+import type { Entry } from "../../../server/lib/proto/raft-message.ts";
+import { Wal } from "../../../server/storage/wal/wal.ts";
 import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

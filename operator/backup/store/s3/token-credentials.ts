@@ -1,5 +1,5 @@
 import { fromWebToken } from "@aws-sdk/credential-provider-web-identity";
-import type { Disk } from "../../../../server/ports/disk.ts";
+import type { Disk } from "../../../../server/lib/ports/disk.ts";
 import { JobError } from "../../job/job-error.ts";
 import { readMountedText } from "../../mounts/mounted-text.ts";
 import { storeAgents, type StoreNetwork } from "../store-agents.ts";

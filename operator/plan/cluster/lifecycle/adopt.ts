@@ -1,4 +1,4 @@
-import { must } from "../../../../server/base/assert.ts";
+import { must } from "../../../../server/lib/base/assert.ts";
 import { claimName } from "../../../types/names.ts";
 import { RETRY_MS, act, wait, adviseStart } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";

@@ -1,4 +1,4 @@
-import { must } from "../../../../server/base/assert.ts";
+import { must } from "../../../../server/lib/base/assert.ts";
 import { act, operationFor } from "../make-decision.ts";
 import type { Decision } from "../decision.ts";
 import { finalBackup } from "./final-backup.ts";

@@ -1,4 +1,4 @@
-import { MAX_INDEX_SHARE, memoryBesideThreads, storeLimits } from "../../../../server/memory/limits.ts";
+import { MAX_INDEX_SHARE, memoryBesideThreads, storeLimits } from "../../../../server/lib/memory/limits.ts";
 import type { Decision } from "../decision.ts";
 import { operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import type { MemberLimits, Observation } from "../observation.ts";

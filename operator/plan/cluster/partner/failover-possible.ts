@@ -1,5 +1,5 @@
 import type { Finding } from "../../../types/cluster/operator-report.ts";
-import { formatBytes } from "../../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../../server/lib/base/format-bytes.ts";
 import { canRestartOnNode } from "../lifecycle/node-obstacles.ts";
 import { survivors } from "../lifecycle/survivors.ts";
 import { isOutOfReach, unhealthyPodMessage } from "../member-pod.ts";

@@ -1,5 +1,5 @@
 import type { RunningMember } from "../../../types/cluster/running-member.ts";
-import { formatBytes } from "../../../../server/base/format-bytes.ts";
+import { formatBytes } from "../../../../server/lib/base/format-bytes.ts";
 import type { Observation } from "../observation.ts";
 import { dependsOnPartner, respondingPartners } from "./observed-partner.ts";
 import { runningProcesses } from "../running-processes.ts";

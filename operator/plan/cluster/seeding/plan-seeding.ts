@@ -1,4 +1,4 @@
-import { must } from "../../../../server/base/assert.ts";
+import { must } from "../../../../server/lib/base/assert.ts";
 import type { Decision } from "../decision.ts";
 import type { Observation, Pod } from "../observation.ts";
 import { RETRY_MS, act, wait } from "../make-decision.ts";

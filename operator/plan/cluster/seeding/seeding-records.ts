@@ -1,5 +1,5 @@
 import type { PartnerStatus } from "../../../types/cluster-spec/partner-schema.ts";
-import { must } from "../../../../server/base/assert.ts";
+import { must } from "../../../../server/lib/base/assert.ts";
 import type { EndReplacement } from "../step.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { EtcdClusterStatus } from "../../../types/cluster/etcd-cluster-status.ts";

@@ -1,5 +1,5 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
-import type { ClientGuard } from "../../ports/client-guard.ts";
+import type { ClientGuard } from "../../../lib/ports/client-guard.ts";
 
 /** Handles a plain HTTP request. Anything that it throws is treated as a bug. */
 export type HttpResponder = (request: IncomingMessage, response: ServerResponse) => void | Promise<void>;

@@ -1,8 +1,8 @@
 import { createServer, type RequestListener, type Server as HttpServer } from "node:http";
 import type { Socket } from "node:net";
-import type { ClientGuard } from "../../ports/client-guard.ts";
-import { UNARY_CALL_BYTES } from "../../memory/client-limits.ts";
-import { estimateHeaderBytes } from "../../rpc/header-bytes.ts";
+import type { ClientGuard } from "../../../lib/ports/client-guard.ts";
+import { UNARY_CALL_BYTES } from "../../../lib/memory/client-limits.ts";
+import { estimateHeaderBytes } from "../../../lib/rpc/header-bytes.ts";
 import { GrpcServer } from "../grpc-server.ts";
 import { Http1Connections } from "./http1-connections.ts";
 import { serializeRequests, type SerialRequestHandler } from "./serialize-requests.ts";

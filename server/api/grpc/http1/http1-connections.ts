@@ -1,7 +1,7 @@
 import type { RequestListener, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import { after, every } from "../../timers/after.ts";
+import { after, every } from "../../../lib/timers/after.ts";
 
 /**
  * A stop closes a connection once it has been idle for this long. A busy client thus learns of the stop from a response,

@@ -1,8 +1,8 @@
 import type { IncomingMessage, Server as HttpServer, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import type { CallAccount } from "../../memory/call-account.ts";
-import { MAX_UNDECLARED_BYTES, TINY_BYTES, UNDECLARED_REQUEST_BYTES } from "../../memory/client-limits.ts";
-import type { IncomingRequest } from "../../memory/transport.ts";
+import type { CallAccount } from "../../../lib/memory/call-account.ts";
+import { MAX_UNDECLARED_BYTES, TINY_BYTES, UNDECLARED_REQUEST_BYTES } from "../../../lib/memory/client-limits.ts";
+import type { IncomingRequest } from "../../../lib/memory/transport.ts";
 import { holdInput } from "../listener/paced-input.ts";
 import { sentBytes } from "../listener/sent-bytes.ts";
 import type { SocketAccounts } from "../listener/socket-accounts.ts";

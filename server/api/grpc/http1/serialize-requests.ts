@@ -1,7 +1,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { Fifo } from "../../base/fifo.ts";
-import { after, type RunningTimer } from "../../timers/after.ts";
+import { Fifo } from "../../../lib/base/fifo.ts";
+import { after, type RunningTimer } from "../../../lib/timers/after.ts";
 import { sentBytes } from "../listener/sent-bytes.ts";
 
 /** When this many requests are queued on a connection, the server stops reading from it. */

@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import { TLS_BYTES } from "../../memory/client-limits.ts";
-import type { ClientGuard } from "../../ports/client-guard.ts";
-import { guardSocket, formatRemoteAddress } from "../../ports/guard-socket.ts";
-import { SHORT_WORK } from "../../scheduling/limits.ts";
-import { WorkQueue } from "../../scheduling/work-queue.ts";
-import { eventLoop } from "../../timers/event-loop.ts";
+import { TLS_BYTES } from "../../../lib/memory/client-limits.ts";
+import type { ClientGuard } from "../../../lib/ports/client-guard.ts";
+import { guardSocket, formatRemoteAddress } from "../../../lib/ports/guard-socket.ts";
+import { SHORT_WORK } from "../../../lib/scheduling/limits.ts";
+import { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
+import { eventLoop } from "../../../lib/timers/event-loop.ts";
 import { peekFirstBytes } from "./first-bytes.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import { underlyingSocket } from "./underlying-socket.ts";

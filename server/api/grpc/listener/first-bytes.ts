@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
-import { bufferedInput } from "../../ports/buffered-input.ts";
-import { after } from "../../timers/after.ts";
+import { bufferedInput } from "../../../lib/ports/buffered-input.ts";
+import { after } from "../../../lib/timers/after.ts";
 
 /**
  * How long a client may take to send its first bytes (etcd's ReadHeaderTimeout). Some clients connect before they have

@@ -1,9 +1,9 @@
 import type { Socket } from "node:net";
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { setupShare } from "../../scheduling/connection-schedulers.ts";
-import { HANDSHAKES } from "../../scheduling/limits.ts";
-import { WorkQueue } from "../../scheduling/work-queue.ts";
-import { eventLoop } from "../../timers/event-loop.ts";
+import { setupShare } from "../../../lib/scheduling/connection-schedulers.ts";
+import { HANDSHAKES } from "../../../lib/scheduling/limits.ts";
+import { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
+import { eventLoop } from "../../../lib/timers/event-loop.ts";
 import { hasInputEnded } from "./input-ended.ts";
 
 /**

@@ -1,8 +1,8 @@
 import type { Readable } from "node:stream";
-import { must } from "../../base/assert.ts";
-import { Fifo } from "../../base/fifo.ts";
-import { bufferedInput } from "../../ports/buffered-input.ts";
-import { requestWork } from "../../scheduling/request-work.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { Fifo } from "../../../lib/base/fifo.ts";
+import { bufferedInput } from "../../../lib/ports/buffered-input.ts";
+import { requestWork } from "../../../lib/scheduling/request-work.ts";
 
 /**
  * The number of input bytes that are delivered without delay in one event-loop iteration, for each socket and for all

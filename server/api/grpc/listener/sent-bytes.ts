@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { isRelayed } from "../../rpc/relayed-socket.ts";
+import { isRelayed } from "../../../lib/rpc/relayed-socket.ts";
 import { underlyingSocket } from "./underlying-socket.ts";
 
 interface WithHandle {

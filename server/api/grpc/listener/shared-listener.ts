@@ -1,8 +1,8 @@
 import { createServer, type Server as NetServer, type Socket } from "node:net";
-import { guardSocket } from "../../ports/guard-socket.ts";
-import { BACKLOG } from "../../ports/listen-backlog.ts";
-import { enableTcpKeepalive } from "../../ports/tcp-keepalive.ts";
-import { setupShare } from "../../scheduling/connection-schedulers.ts";
+import { guardSocket } from "../../../lib/ports/guard-socket.ts";
+import { BACKLOG } from "../../../lib/ports/listen-backlog.ts";
+import { enableTcpKeepalive } from "../../../lib/ports/tcp-keepalive.ts";
+import { setupShare } from "../../../lib/scheduling/connection-schedulers.ts";
 import type { ConnectionLimiter } from "./connection-limiter.ts";
 import { ConnectionSetup, type ListenerTls, type Protocol, type ProtocolHandlers } from "./connection-setup.ts";
 import { listenIpv6Companion } from "./ipv6-companion.ts";

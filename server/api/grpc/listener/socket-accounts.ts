@@ -1,11 +1,11 @@
 import type { Socket } from "node:net";
-import { CallAccount } from "../../memory/call-account.ts";
-import { ClientMemory } from "../../memory/client-memory.ts";
-import type { ConnectionAccount } from "../../memory/connection-account.ts";
-import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES, UNLIMITED } from "../../memory/client-limits.ts";
-import { isRelayed } from "../../rpc/relayed-socket.ts";
-import { isSecure } from "../../rpc/tls-peer.ts";
-import { every } from "../../timers/after.ts";
+import { CallAccount } from "../../../lib/memory/call-account.ts";
+import { ClientMemory } from "../../../lib/memory/client-memory.ts";
+import type { ConnectionAccount } from "../../../lib/memory/connection-account.ts";
+import { HEAP_FACTOR, SOCKET_BYTES, TLS_BYTES, UNLIMITED } from "../../../lib/memory/client-limits.ts";
+import { isRelayed } from "../../../lib/rpc/relayed-socket.ts";
+import { isSecure } from "../../../lib/rpc/tls-peer.ts";
+import { every } from "../../../lib/timers/after.ts";
 import { sentBytes } from "./sent-bytes.ts";
 
 /**

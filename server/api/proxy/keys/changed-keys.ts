@@ -1,4 +1,4 @@
-import type { PutRequest, RequestOp, ResponseOp, TxnRequest } from "../../proto/gen/rpc_pb.js";
+import type { PutRequest, RequestOp, ResponseOp, TxnRequest } from "../../../lib/proto/gen/rpc_pb.js";
 import { NO_END, type KeyInterval } from "./key-namespace.ts";
 
 /** A key or a range of keys that an operation may change. */

@@ -1,7 +1,7 @@
-import { concatBytes } from "../../base/bytes.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { prefixEnd } from "../../client/prefix-end.ts";
-import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
+import { concatBytes } from "../../../lib/base/bytes.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { prefixEnd } from "../../../client/prefix-end.ts";
+import type { Event, KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import type {
   Compare,
   DeleteRangeRequest,
@@ -14,7 +14,7 @@ import type {
   ResponseOp,
   TxnRequest,
   TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
 
 /** A single key, or the keys in [key, rangeEnd). A `rangeEnd` of one zero byte means that there is no upper bound. */
 export interface KeyInterval {

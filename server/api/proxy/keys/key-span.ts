@@ -1,4 +1,4 @@
-import { byteString, type ByteString } from "../../base/byte-string.ts";
+import { byteString, type ByteString } from "../../../lib/base/byte-string.ts";
 import { isOpenEnded, type KeyInterval } from "./key-namespace.ts";
 
 /**

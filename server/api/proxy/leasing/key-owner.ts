@@ -1,6 +1,6 @@
-import type { Timing } from "../../client/timing.ts";
-import { Event_EventType as EventType, type Event } from "../../proto/gen/kv_pb.js";
-import type { RangeRequest, RangeResponse, TxnResponse } from "../../proto/gen/rpc_pb.js";
+import type { Timing } from "../../../client/timing.ts";
+import { Event_EventType as EventType, type Event } from "../../../lib/proto/gen/kv_pb.js";
+import type { RangeRequest, RangeResponse, TxnResponse } from "../../../lib/proto/gen/rpc_pb.js";
 import type { LeasedKeys } from "./leased-keys.ts";
 import type { LeasingLayout } from "./leasing-layout.ts";
 import { acquireTxn, isRevokeRequested, releaseTxn } from "./leasing-txns.ts";

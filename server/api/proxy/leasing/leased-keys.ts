@@ -1,5 +1,5 @@
-import { byteString, bytesOf, type ByteString } from "../../base/byte-string.ts";
-import type { KeyValue } from "../../proto/gen/kv_pb.js";
+import { byteString, bytesOf, type ByteString } from "../../../lib/base/byte-string.ts";
+import type { KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import { spanContains, spanOf, type KeySpan } from "../keys/key-span.ts";
 import { OwnedKey } from "./owned-key.ts";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { realTiming, type Timing } from "../../client/timing.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { realTiming, type Timing } from "../../../client/timing.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import {
   DeleteRangeResponseSchema,
   PutResponseSchema,
@@ -9,7 +9,7 @@ import {
   TxnResponseSchema,
   type RequestOp,
   type ResponseHeader,
-} from "../../proto/gen/rpc_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
 import { changedByTxn } from "../keys/changed-keys.ts";
 import { KeyOwner } from "./key-owner.ts";
 import { LeasedKeys } from "./leased-keys.ts";

@@ -1,4 +1,4 @@
-import { compareBytes } from "../../base/bytes.ts";
+import { compareBytes } from "../../../lib/base/bytes.ts";
 import { isOpenEnded, KeyNamespace, type KeyInterval } from "../keys/key-namespace.ts";
 
 const NO_BYTES = new Uint8Array();

@@ -1,9 +1,9 @@
-import { messageOf } from "../../base/message-of.ts";
-import { isTransientFailure } from "../../client/transient-failure.ts";
-import { renewalPeriodMs } from "../../client/renewal-period.ts";
-import type { Timing } from "../../client/timing.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { isTransientFailure } from "../../../client/transient-failure.ts";
+import { renewalPeriodMs } from "../../../client/renewal-period.ts";
+import type { Timing } from "../../../client/timing.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import type { SessionLeases } from "../upstream/session-leases.ts";
 import { watchFrom } from "../watch/watch-from.ts";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { equalBytes } from "../../base/bytes.ts";
-import type { KeyValue } from "../../proto/gen/kv_pb.js";
+import { equalBytes } from "../../../lib/base/bytes.ts";
+import type { KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import {
   Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
@@ -9,7 +9,7 @@ import {
   type Compare,
   type RequestOp,
   type TxnRequest,
-} from "../../proto/gen/rpc_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
 
 /**

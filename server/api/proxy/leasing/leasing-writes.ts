@@ -1,8 +1,8 @@
-import { byteString } from "../../base/byte-string.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import type { KeyValue } from "../../proto/gen/kv_pb.js";
-import type { Compare, RequestOp, TxnResponse } from "../../proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../rpc/status.ts";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import { equalBytes } from "../../../lib/base/bytes.ts";
+import type { KeyValue } from "../../../lib/proto/gen/kv_pb.js";
+import type { Compare, RequestOp, TxnResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import { changedKeys, keyChanges, type ChangedKeys, type KeyChange } from "../keys/changed-keys.ts";
 import { revokeOwnership } from "./revoke-ownership.ts";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";

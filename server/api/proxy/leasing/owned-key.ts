@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import { KeyValueSchema, type KeyValue } from "../../proto/gen/kv_pb.js";
+import { KeyValueSchema, type KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import type { KeyChange } from "../keys/changed-keys.ts";
 
 /**

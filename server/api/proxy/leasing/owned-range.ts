@@ -1,5 +1,5 @@
 import { create } from "@bufbuild/protobuf";
-import type { KeyValue } from "../../proto/gen/kv_pb.js";
+import type { KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
@@ -7,8 +7,8 @@ import {
   type RangeRequest,
   type RangeResponse,
   type ResponseHeader,
-} from "../../proto/gen/rpc_pb.js";
-import { isWithinRevisionBounds } from "../../proto/revision-bounds.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { isWithinRevisionBounds } from "../../../lib/proto/revision-bounds.ts";
 
 const NO_VALUE = new Uint8Array();
 

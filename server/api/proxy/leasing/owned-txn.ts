@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import { byteString } from "../../base/byte-string.ts";
-import { compareHolds, type ComparedKey } from "../../proto/compare-holds.ts";
-import type { KeyValue } from "../../proto/gen/kv_pb.js";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import { compareHolds, type ComparedKey } from "../../../lib/proto/compare-holds.ts";
+import type { KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import {
   ResponseHeaderSchema,
   TxnResponseSchema,
@@ -9,7 +9,7 @@ import {
   type ResponseHeader,
   type TxnRequest,
   type TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
 import { changedKeys } from "../keys/changed-keys.ts";
 import type { OwnedKey } from "./owned-key.ts";
 import { hasValidSort, isSingleKeyRead, singleKeyResponse } from "./owned-range.ts";

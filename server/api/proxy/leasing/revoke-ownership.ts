@@ -1,6 +1,6 @@
-import { byteString, type ByteString } from "../../base/byte-string.ts";
-import { Event_EventType as EventType, type KeyValue } from "../../proto/gen/kv_pb.js";
-import { Code, RpcError } from "../../rpc/status.ts";
+import { byteString, type ByteString } from "../../../lib/base/byte-string.ts";
+import { Event_EventType as EventType, type KeyValue } from "../../../lib/proto/gen/kv_pb.js";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import { requestRevokeTxn, isRevokeRequested } from "./leasing-txns.ts";
 import type { Origin } from "../upstream/upstream.ts";

@@ -1,7 +1,7 @@
 import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
-import { isEncrypted } from "../../client/grpc-target.ts";
-import type { MetricsText } from "../../observability/scrape-response.ts";
+import { isEncrypted } from "../../../client/grpc-target.ts";
+import type { MetricsText } from "../../../observability/metrics/scrape-response.ts";
 import type { UpstreamTls } from "../upstream/upstream-channel.ts";
 
 /** How long a member may take to respond. */

@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
-import { messageOf } from "../../base/message-of.ts";
-import { KV, RangeRequestSchema, Watch, WatchRequestSchema } from "../../proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../rpc/status.ts";
-import { after } from "../../timers/after.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { KV, RangeRequestSchema, Watch, WatchRequestSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
+import { after } from "../../../lib/timers/after.ts";
 import type { Origin, Upstream } from "../upstream/upstream.ts";
 
 /** The timeouts of the health check's read and watch. */

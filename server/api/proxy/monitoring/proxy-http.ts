@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { scrapeResponse, type MetricsText } from "../../observability/scrape-response.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { scrapeResponse, type MetricsText } from "../../../observability/metrics/scrape-response.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import type { Health } from "./proxy-health.ts";
 
 /** The data sources for a proxy's plain HTTP endpoints. */

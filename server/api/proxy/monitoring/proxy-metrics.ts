@@ -1,4 +1,4 @@
-import type { Metrics } from "../../ports/metrics.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import type { CacheCounts } from "../services/kv-proxy.ts";
 import type { WatchRanges } from "../watch/watch-ranges.ts";
 

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { Cluster, MemberListResponseSchema } from "../../proto/gen/rpc_pb.js";
-import type { Implementation } from "../../rpc/service.ts";
+import { Cluster, MemberListResponseSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Implementation } from "../../../lib/rpc/service.ts";
 import type { RegisteredProxy } from "./proxy-registry.ts";
 import type { Upstream } from "../upstream/upstream.ts";
 

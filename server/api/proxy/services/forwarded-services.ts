@@ -1,8 +1,8 @@
 import type { DescMessage, MessageShape } from "@bufbuild/protobuf";
-import { Auth, Maintenance } from "../../proto/gen/rpc_pb.js";
-import { Election } from "../../proto/gen/v3election_pb.js";
-import { Lock } from "../../proto/gen/v3lock_pb.js";
-import { bindService, type BoundMethod, type StreamCall } from "../../rpc/service.ts";
+import { Auth, Maintenance } from "../../../lib/proto/gen/rpc_pb.js";
+import { Election } from "../../../lib/proto/gen/v3election_pb.js";
+import { Lock } from "../../../lib/proto/gen/v3lock_pb.js";
+import { bindService, type BoundMethod, type StreamCall } from "../../../lib/rpc/service.ts";
 import type { Method, Upstream, UpstreamResponses } from "../upstream/upstream.ts";
 
 /**

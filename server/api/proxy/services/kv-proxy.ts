@@ -7,13 +7,13 @@ import {
   type RequestOp,
   type TxnRequest,
   type TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { decodeTxn } from "../../proto/nested-requests.ts";
-import { decodePut } from "../../proto/put-codec.ts";
-import { decodeRange } from "../../proto/range-codec.ts";
-import { bindService, type BoundMethod, type Implementation } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
-import { tokenOf } from "../../rpc/token-of.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { decodeTxn } from "../../../lib/proto/nested-requests.ts";
+import { decodePut } from "../../../lib/proto/put-codec.ts";
+import { decodeRange } from "../../../lib/proto/range-codec.ts";
+import { bindService, type BoundMethod, type Implementation } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
+import { tokenOf } from "../../../lib/rpc/token-of.ts";
 import { changedByTxn } from "../keys/changed-keys.ts";
 import { NO_END, type KeyInterval } from "../keys/key-namespace.ts";
 import { MAX_AGE_MS, RangeCache, type PendingRange } from "./range-cache.ts";

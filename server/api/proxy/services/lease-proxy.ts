@@ -1,6 +1,6 @@
-import { Lease, type LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from "../../proto/gen/rpc_pb.js";
-import type { Implementation, StreamCall } from "../../rpc/service.ts";
-import { tokenOf } from "../../rpc/token-of.ts";
+import { Lease, type LeaseKeepAliveRequest, type LeaseKeepAliveResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Implementation, StreamCall } from "../../../lib/rpc/service.ts";
+import { tokenOf } from "../../../lib/rpc/token-of.ts";
 import type { KeyNamespace } from "../keys/key-namespace.ts";
 import type { LeaderWatch } from "../upstream/leader-watch.ts";
 import { LeaseRenewals } from "../upstream/lease-renewals.ts";

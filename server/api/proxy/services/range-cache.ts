@@ -1,7 +1,7 @@
-import { byteString, type ByteString } from "../../base/byte-string.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { RangeRequest, RangeResponse } from "../../proto/gen/rpc_pb.js";
-import { encodeRange } from "../../proto/range-codec.ts";
+import { byteString, type ByteString } from "../../../lib/base/byte-string.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { RangeRequest, RangeResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import { encodeRange } from "../../../lib/proto/range-codec.ts";
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import { spanOf, spansOverlap, type KeySpan } from "../keys/key-span.ts";
 import type { Relayed } from "../upstream/upstream-kv.ts";

@@ -1,6 +1,6 @@
 import { connect, type Socket } from "node:net";
-import type { Clock } from "../../ports/clock.ts";
-import { enableTcpKeepalive } from "../../ports/tcp-keepalive.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { enableTcpKeepalive } from "../../../lib/ports/tcp-keepalive.ts";
 import type { Remote } from "./remote-picker.ts";
 
 /** How long a member may take to accept a connection. The kernel would try a dead node for two minutes. */

@@ -1,4 +1,4 @@
-import type { Random } from "../../base/prng.ts";
+import type { Random } from "../../../lib/base/prng.ts";
 
 /**
  * A destination for connections, with the priority and weight from its DNS SRV record. Both are 0 if it has no record.

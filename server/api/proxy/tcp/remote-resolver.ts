@@ -1,8 +1,8 @@
 import { lookup } from "node:dns/promises";
-import { messageOf } from "../../base/message-of.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { pause } from "../../ports/pause.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { pause } from "../../../lib/ports/pause.ts";
 import type { Remote } from "./remote-picker.ts";
 
 /** The time between two lookups of a name. */

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
 import { addressOf, type Remote } from "./remote-picker.ts";
 
 /** The time between two rounds. A round sends one probe to each remote. */

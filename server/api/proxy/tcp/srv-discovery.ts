@@ -1,6 +1,6 @@
 import { resolveSrv } from "node:dns/promises";
 import { connect } from "node:tls";
-import type { Logger } from "../../ports/logger.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import type { Remote } from "./remote-picker.ts";
 
 /** How long an endpoint may take to complete the TLS handshake. */

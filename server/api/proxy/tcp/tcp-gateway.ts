@@ -1,11 +1,11 @@
 import { createServer, type Server, type Socket } from "node:net";
-import { messageOf } from "../../base/message-of.ts";
-import type { ClientGuard } from "../../ports/client-guard.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { guardSocket } from "../../ports/guard-socket.ts";
-import { BACKLOG } from "../../ports/listen-backlog.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { Random } from "../../base/prng.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import type { ClientGuard } from "../../../lib/ports/client-guard.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { guardSocket } from "../../../lib/ports/guard-socket.ts";
+import { BACKLOG } from "../../../lib/ports/listen-backlog.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import type { Random } from "../../../lib/base/prng.ts";
 import { Link } from "./link.ts";
 import { MemberProbe } from "./member-probe.ts";
 import { addressOf, RemotePicker, type Remote } from "./remote-picker.ts";

@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
-import { messageOf } from "../../base/message-of.ts";
-import { Cluster, MemberListRequestSchema } from "../../proto/gen/rpc_pb.js";
-import type { Logger } from "../../ports/logger.ts";
-import { pause } from "../../timers/pause.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { Cluster, MemberListRequestSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { pause } from "../../../lib/timers/pause.ts";
 import type { Upstream } from "./upstream.ts";
 
 /**

@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
-import { DomainError } from "../../base/domain-error.ts";
-import { messageOf } from "../../base/message-of.ts";
-import { Watch, WatchRequestSchema } from "../../proto/gen/rpc_pb.js";
-import { faultStatus } from "../../rpc/fault-status.ts";
-import { pause } from "../../timers/pause.ts";
-import { after } from "../../timers/after.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { Watch, WatchRequestSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import { faultStatus } from "../../../lib/rpc/fault-status.ts";
+import { pause } from "../../../lib/timers/pause.ts";
+import { after } from "../../../lib/timers/after.ts";
 import { originWith, type Origin, type Upstream } from "./upstream.ts";
 
 /**

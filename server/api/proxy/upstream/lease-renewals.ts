@@ -4,9 +4,9 @@ import {
   LeaseKeepAliveRequestSchema,
   type LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../rpc/status.ts";
-import { pause } from "../../timers/pause.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
+import { pause } from "../../../lib/timers/pause.ts";
 import { originWith, type Upstream, type UpstreamStream } from "./upstream.ts";
 
 /** How long a renewal is retried, including on other members, before its client gets the error. */

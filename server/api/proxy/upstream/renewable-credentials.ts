@@ -1,6 +1,6 @@
 /* oxlint-disable no-underscore-dangle -- grpc-js gives these names to the methods that credentials implement */
 import { CallCredentials, ChannelCredentials, type ChannelOptions, type experimental } from "@grpc/grpc-js";
-import { enableTcpKeepalive } from "../../ports/tcp-keepalive.ts";
+import { enableTcpKeepalive } from "../../../lib/ports/tcp-keepalive.ts";
 
 /**
  * Credentials that are created again for each connection. The file watcher of grpc-js is unsuitable, because it needs a

@@ -1,4 +1,4 @@
-import { Code, RpcError } from "../../rpc/status.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 
 /** How many stale responses per endpoint are tolerated before a read fails (etcd's ordering package). */
 const MAX_RETRIES_PER_ENDPOINT = 5;

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { Lease, LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from "../../proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../rpc/status.ts";
+import { Lease, LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import { LeaseRenewals } from "./lease-renewals.ts";
 import type { Upstream } from "./upstream.ts";
 

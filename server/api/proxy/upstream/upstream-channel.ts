@@ -6,8 +6,8 @@ import {
   type ChannelOptions,
   type Client as GrpcClient,
 } from "@grpc/grpc-js";
-import { grpcTarget, hostOf, isEncrypted, sniName } from "../../client/grpc-target.ts";
-import { redialingClient } from "../../client/redialing-channel.ts";
+import { grpcTarget, hostOf, isEncrypted, sniName } from "../../../client/grpc-target.ts";
+import { redialingClient } from "../../../client/redialing-channel.ts";
 import { RenewableCredentials } from "./renewable-credentials.ts";
 
 /** The trusted CAs, the client certificate and its key, in PEM format. */

@@ -1,5 +1,5 @@
-import { plainBytes } from "../../base/bytes.ts";
-import { methodCodec } from "../../client/calls.ts";
+import { plainBytes } from "../../../lib/base/bytes.ts";
+import { methodCodec } from "../../../client/calls.ts";
 import {
   KV,
   type CompactionRequest,
@@ -12,9 +12,9 @@ import {
   type RangeResponse,
   type TxnRequest,
   type TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { encodePut } from "../../proto/put-codec.ts";
-import { encodeRange } from "../../proto/range-codec.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { encodePut } from "../../../lib/proto/put-codec.ts";
+import { encodeRange } from "../../../lib/proto/range-codec.ts";
 import { changedByTxn } from "../keys/changed-keys.ts";
 import type { KeyNamespace } from "../keys/key-namespace.ts";
 import type { RevisionOrder } from "./revision-order.ts";

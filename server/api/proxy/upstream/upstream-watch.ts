@@ -1,15 +1,15 @@
 import { create } from "@bufbuild/protobuf";
-import { messageOf } from "../../base/message-of.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
 import {
   Watch,
   WatchRequestSchema,
   WatchResponseSchema,
   type WatchRequest,
   type WatchResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { faultStatus } from "../../rpc/fault-status.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
-import { pause } from "../../timers/pause.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { faultStatus } from "../../../lib/rpc/fault-status.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
+import { pause } from "../../../lib/timers/pause.ts";
 import type { KeyInterval, KeyNamespace } from "../keys/key-namespace.ts";
 import { originWith, type Origin, type Upstream, type UpstreamStream } from "./upstream.ts";
 import type { WatchSource } from "../watch/watch-broadcast.ts";

@@ -1,12 +1,12 @@
 import type { DescMessage, DescMethod, MessageShape } from "@bufbuild/protobuf";
 import { Metadata } from "@grpc/grpc-js";
-import { must } from "../../base/assert.ts";
-import { iterateResponses, toRpcError } from "../../client/iterate-responses.ts";
-import { methodCodec } from "../../client/calls.ts";
-import { mayRetry } from "../../client/retry.ts";
-import type { CallContext } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
-import { pause } from "../../timers/pause.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { iterateResponses, toRpcError } from "../../../client/iterate-responses.ts";
+import { methodCodec } from "../../../client/calls.ts";
+import { mayRetry } from "../../../client/retry.ts";
+import type { CallContext } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
+import { pause } from "../../../lib/timers/pause.ts";
 import { UpstreamChannel, type ChannelSettings } from "./upstream-channel.ts";
 
 /**

@@ -1,5 +1,5 @@
-import { FROM_NOW_ON, nextRevisionAfter } from "../../client/watch-position.ts";
-import type { ResponseHeader, WatchResponse } from "../../proto/gen/rpc_pb.js";
+import { FROM_NOW_ON, nextRevisionAfter } from "../../../client/watch-position.ts";
+import type { ResponseHeader, WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
 import type { WatchReceiver } from "./watch-receiver.ts";
 
 /** A handle to an upstream watch. */

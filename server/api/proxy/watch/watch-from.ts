@@ -1,5 +1,5 @@
-import { nextRevisionAfter } from "../../client/watch-position.ts";
-import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
+import { nextRevisionAfter } from "../../../client/watch-position.ts";
+import type { WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import type { WatchSource } from "./watch-broadcast.ts";
 import type { OpenWatch } from "./watch-ranges.ts";

@@ -7,17 +7,17 @@ import {
   type WatchCreateRequest,
   type WatchRequest,
   type WatchResponse,
-} from "../../proto/gen/rpc_pb.js";
-import type { Logger } from "../../ports/logger.ts";
-import { followsRedirects } from "../../rpc/follows-redirects.ts";
-import type { Implementation, StreamCall } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
-import { tokenOf } from "../../rpc/token-of.ts";
-import { byteString } from "../../base/byte-string.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { Fifo } from "../../base/fifo.ts";
-import { IdMap } from "../../base/id-map.ts";
-import { pause } from "../../timers/pause.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { followsRedirects } from "../../../lib/rpc/follows-redirects.ts";
+import type { Implementation, StreamCall } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
+import { tokenOf } from "../../../lib/rpc/token-of.ts";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { Fifo } from "../../../lib/base/fifo.ts";
+import { IdMap } from "../../../lib/base/id-map.ts";
+import { pause } from "../../../lib/timers/pause.ts";
 import { isOpenEnded } from "../keys/key-namespace.ts";
 import type { LeaderWatch } from "../upstream/leader-watch.ts";
 import { originWith } from "../upstream/upstream.ts";

@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
-import { byteString } from "../../base/byte-string.ts";
-import { must } from "../../base/assert.ts";
-import { LargeMap } from "../../base/large-map.ts";
-import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "../../proto/gen/rpc_pb.js";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { LargeMap } from "../../../lib/base/large-map.ts";
+import { WatchResponseSchema, type ResponseHeader, type WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
 import type { KeyInterval } from "../keys/key-namespace.ts";
 import { WatchBroadcast, type WatchSource } from "./watch-broadcast.ts";
 import type { WatchReceiver } from "./watch-receiver.ts";

@@ -1,8 +1,8 @@
-import { nextRevisionAfter } from "../../client/watch-position.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
-import { Event_EventType as EventType } from "../../proto/gen/kv_pb.js";
-import type { ResponseHeader } from "../../proto/gen/rpc_pb.js";
-import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
+import { nextRevisionAfter } from "../../../client/watch-position.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
+import { Event_EventType as EventType } from "../../../lib/proto/gen/kv_pb.js";
+import type { ResponseHeader } from "../../../lib/proto/gen/rpc_pb.js";
+import type { WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
 
 /** The options that select what one watcher receives from the shared responses. */
 export interface WatchReceiverOptions {

@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import type { ActivityRecorder } from "../../activity/activity-recorder.ts";
 import { activityReport } from "../../activity/activity-report.ts";
-import type { Connections } from "../../memory/connections.ts";
-import type { Node } from "../../node/node.ts";
-import { PeerSchema, ReportResponseSchema, type Activity } from "../../proto/gen/kvorum_activity_pb.js";
-import type { Implementation } from "../../rpc/service.ts";
+import type { Connections } from "../../../lib/memory/connections.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import { PeerSchema, ReportResponseSchema, type Activity } from "../../../lib/proto/gen/kvorum_activity_pb.js";
+import type { Implementation } from "../../../lib/rpc/service.ts";
 import type { Access } from "../access.ts";
 
 /** What a member knows about its clients' load. */

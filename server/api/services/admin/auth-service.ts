@@ -1,13 +1,18 @@
 import { randomInt } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
-import { tokenPrefix } from "../../auth/simple-tokens.ts";
-import type { Node } from "../../node/node.ts";
-import type { PasswordHasher } from "../../ports/password-hasher.ts";
-import { AlarmType, AuthStatusResponseSchema, type Auth, type AuthStatusResponse } from "../../proto/gen/rpc_pb.js";
-import type { ResponseMessage } from "../../apply/outcome.ts";
-import type { Command } from "../../replica/command.ts";
-import type { CallContext, Implementation } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+import { tokenPrefix } from "../../../state/auth/simple-tokens.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { PasswordHasher } from "../../../lib/ports/password-hasher.ts";
+import {
+  AlarmType,
+  AuthStatusResponseSchema,
+  type Auth,
+  type AuthStatusResponse,
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { ResponseMessage } from "../../../state/apply/outcome.ts";
+import type { Command } from "../../../member/tasks/command.ts";
+import type { CallContext, Implementation } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { headerOf } from "../header.ts";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Node } from "../../node/node.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Node } from "../../../member/assembly/node.ts";
 import {
   MemberAddResponseSchema,
   MemberListResponseSchema,
@@ -8,8 +8,8 @@ import {
   MemberRemoveResponseSchema,
   MemberUpdateResponseSchema,
   type Cluster,
-} from "../../proto/gen/rpc_pb.js";
-import type { Implementation } from "../../rpc/service.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { Implementation } from "../../../lib/rpc/service.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { refuseOnLearner } from "../refusals.ts";

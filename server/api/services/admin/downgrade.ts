@@ -1,14 +1,14 @@
 import { create } from "@bufbuild/protobuf";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Node } from "../../node/node.ts";
-import type { RequestContext } from "../../replica/proposals.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { RequestContext } from "../../../member/tasks/proposals.ts";
 import {
   DowngradeRequest_DowngradeAction as Action,
   DowngradeResponseSchema,
   type DowngradeRequest,
   type DowngradeResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../rpc/status.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { headerOf } from "../header.ts";
 

@@ -1,13 +1,13 @@
 import { create } from "@bufbuild/protobuf";
-import { DomainError } from "../../base/domain-error.ts";
-import { NO_NODE } from "../../base/ids.ts";
-import { IMPAIRMENT_CAUSES } from "../../base/impairment-cause.ts";
-import { messageOf } from "../../base/message-of.ts";
-import { readRange } from "../../mvcc/range-wire-response.ts";
-import { AlarmType, RangeRequestSchema } from "../../proto/gen/rpc_pb.js";
-import type { Node } from "../../node/node.ts";
-import { pause } from "../../ports/pause.ts";
-import { faultStatus } from "../../rpc/fault-status.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { NO_NODE } from "../../../lib/base/ids.ts";
+import { IMPAIRMENT_CAUSES } from "../../../lib/base/impairment-cause.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { readRange } from "../../../state/mvcc/range-wire-response.ts";
+import { AlarmType, RangeRequestSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Node } from "../../../member/assembly/node.ts";
+import { pause } from "../../../lib/ports/pause.ts";
+import { faultStatus } from "../../../lib/rpc/fault-status.ts";
 
 /** The result of one of the health checks behind /livez, /readyz and /health. `reason` is empty if the check passed. */
 export interface CheckResult {

@@ -5,11 +5,11 @@ import {
   type Health,
   type HealthCheckRequest,
   type HealthCheckResponse,
-} from "../../proto/gen/health_pb.js";
-import type { Clock } from "../../ports/clock.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
-import type { Implementation, StreamCall } from "../../rpc/service.ts";
-import { parseTimeoutMs } from "../../rpc/timeout-header.ts";
+} from "../../../lib/proto/gen/health_pb.js";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
+import type { Implementation, StreamCall } from "../../../lib/rpc/service.ts";
+import { parseTimeoutMs } from "../../../lib/rpc/timeout-header.ts";
 import type { ServingState } from "./serving-state.ts";
 
 /**

@@ -1,16 +1,16 @@
 import { create } from "@bufbuild/protobuf";
-import { simpleToken, tokenIndex } from "../../auth/simple-tokens.ts";
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Node } from "../../node/node.ts";
-import type { PasswordHasher } from "../../ports/password-hasher.ts";
+import { simpleToken, tokenIndex } from "../../../state/auth/simple-tokens.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { PasswordHasher } from "../../../lib/ports/password-hasher.ts";
 import {
   AuthenticateResponseSchema,
   type AuthenticateRequest,
   type AuthenticateResponse,
-} from "../../proto/gen/rpc_pb.js";
-import type { CallContext } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { CallContext } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { headerOf } from "../header.ts";

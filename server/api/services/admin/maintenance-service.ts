@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { create } from "@bufbuild/protobuf";
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { hexId } from "../../base/ids.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
-import type { Node } from "../../node/node.ts";
-import { failAsDamaged } from "../../ports/damage-error.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { hexId } from "../../../lib/base/ids.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../../member/assembly/node-options.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import { failAsDamaged } from "../../../lib/ports/damage-error.ts";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmResponseSchema,
@@ -21,12 +21,12 @@ import {
   type SnapshotRequest,
   type SnapshotResponse,
   type StatusResponse,
-} from "../../proto/gen/rpc_pb.js";
-import type { CallContext, Implementation, StreamCall } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { CallContext, Implementation, StreamCall } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
-import { alarmName } from "../../apply/alarm-name.ts";
+import { alarmName } from "../../../state/apply/alarm-name.ts";
 import { downgrade } from "./downgrade.ts";
 import { headerOf } from "../header.ts";
 import { LongCall } from "../long-call.ts";

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import type { Member } from "../../cluster/member.ts";
-import { MemberSchema, ResponseHeaderSchema, type Member as MemberMessage } from "../../proto/gen/rpc_pb.js";
-import type { Node } from "../../node/node.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import { MemberSchema, ResponseHeaderSchema, type Member as MemberMessage } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Node } from "../../../member/assembly/node.ts";
 
 /** Converts a member to the Cluster service's protobuf message. */
 export function memberMessage(member: Member): MemberMessage {

@@ -1,12 +1,12 @@
 import { create } from "@bufbuild/protobuf";
-import type { Node } from "../../node/node.ts";
+import type { Node } from "../../../member/assembly/node.ts";
 import {
   ReplaceResponse_Phase as Phase,
   ReplaceResponseSchema,
   type Membership,
-} from "../../proto/gen/kvorum_membership_pb.js";
-import { MemberAddResponseSchema, MemberListResponseSchema } from "../../proto/gen/rpc_pb.js";
-import type { Implementation } from "../../rpc/service.ts";
+} from "../../../lib/proto/gen/kvorum_membership_pb.js";
+import { MemberAddResponseSchema, MemberListResponseSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Implementation } from "../../../lib/rpc/service.ts";
 import type { Access } from "../access.ts";
 import { refuseOnLearner } from "../refusals.ts";
 import { memberHeader, memberMessage, memberMessages } from "./member-message.ts";

@@ -1,4 +1,4 @@
-import { DomainError } from "../../base/domain-error.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
 
 const SCHEMES = new Set(["http:", "https:", "unix:", "unixs:"]);
 

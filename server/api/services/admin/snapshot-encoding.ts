@@ -1,5 +1,5 @@
-import type { SnapshotResponse } from "../../proto/gen/rpc_pb.js";
-import { bytesFieldSize, numberFieldSize, WireWriter } from "../../proto/wire.ts";
+import type { SnapshotResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import { bytesFieldSize, numberFieldSize, WireWriter } from "../../../lib/proto/wire.ts";
 
 const TAG = { remainingBytes: 0x10, blob: 0x1a, version: 0x22 } as const;
 const encoder = new TextEncoder();

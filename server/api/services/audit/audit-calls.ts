@@ -1,4 +1,4 @@
-import type { BoundMethod, CallContext, StreamCall } from "../../rpc/service.ts";
+import type { BoundMethod, CallContext, StreamCall } from "../../../lib/rpc/service.ts";
 import { observeOutcome } from "../observe-outcome.ts";
 import { WrappedCall } from "../wrapped-call.ts";
 import { WrappedStream } from "../wrapped-stream.ts";

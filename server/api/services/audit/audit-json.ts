@@ -1,8 +1,8 @@
-import { byteString, type ByteString } from "../../base/byte-string.ts";
-import type { KeyAccess } from "../../policy/audit-filter.ts";
-import { AUDIT_LINE_START, type CallLine } from "../../policy/audit-line.ts";
-import { keyText } from "../../policy/key-text.ts";
-import { MAX_NAME_BYTES } from "../../policy/policy.ts";
+import { byteString, type ByteString } from "../../../lib/base/byte-string.ts";
+import type { KeyAccess } from "../../../state/policy/audit-filter.ts";
+import { AUDIT_LINE_START, type CallLine } from "../../../state/policy/audit-line.ts";
+import { keyText } from "../../../state/policy/key-text.ts";
+import { MAX_NAME_BYTES } from "../../../state/policy/policy.ts";
 
 // Escaping turns a byte into at most five. With these limits, a line stays below the 16 KiB at which containerd and
 // Docker split it.

@@ -1,5 +1,5 @@
-import { LEASE_EXPIRY_METHOD } from "../../policy/audit-line.ts";
-import type { LeaseExpiry } from "../../replica/lease-expiry.ts";
+import { LEASE_EXPIRY_METHOD } from "../../../state/policy/audit-line.ts";
+import type { LeaseExpiry } from "../../../member/tasks/lease-expiry.ts";
 import type { AuditLog } from "./audit-log.ts";
 import { CallAuditor, isProposalRefusal } from "./call-auditor.ts";
 

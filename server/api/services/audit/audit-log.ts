@@ -1,10 +1,10 @@
-import { Pace } from "../../base/pace.ts";
-import type { Slices } from "../../base/slices.ts";
-import type { Node } from "../../node/node.ts";
-import type { ActivePolicy } from "../../policy/active-policy.ts";
-import { AuditFilter, type KeyAccess } from "../../policy/audit-filter.ts";
-import type { AuditOperation } from "../../policy/policy.ts";
-import type { AppliedWrite } from "../../rpc/call-audit.ts";
+import { Pace } from "../../../lib/base/pace.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { ActivePolicy } from "../../../state/policy/active-policy.ts";
+import { AuditFilter, type KeyAccess } from "../../../state/policy/audit-filter.ts";
+import type { AuditOperation } from "../../../state/policy/policy.ts";
+import type { AppliedWrite } from "../../../lib/rpc/call-audit.ts";
 import { KeyList, type AuditJson, type CallFields } from "./audit-json.ts";
 
 /** A call, or one step of a long call, that may need a line. */

@@ -1,11 +1,11 @@
-import { byteString } from "../../base/byte-string.ts";
-import { hexId } from "../../base/ids.ts";
-import { isReadOnly } from "../../apply/txn.ts";
-import type { KeyAccess } from "../../policy/audit-filter.ts";
-import { LEASE_EXPIRY_METHOD, type KeyAction } from "../../policy/audit-line.ts";
-import type { AuditOperation } from "../../policy/policy.ts";
-import { Permission_Type as PermissionType } from "../../proto/gen/auth_pb.js";
-import type { AddStandbyRequest, ReplaceRequest } from "../../proto/gen/kvorum_membership_pb.js";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import { hexId } from "../../../lib/base/ids.ts";
+import { isReadOnly } from "../../../state/apply/txn.ts";
+import type { KeyAccess } from "../../../state/policy/audit-filter.ts";
+import { LEASE_EXPIRY_METHOD, type KeyAction } from "../../../state/policy/audit-line.ts";
+import type { AuditOperation } from "../../../state/policy/policy.ts";
+import { Permission_Type as PermissionType } from "../../../lib/proto/gen/auth_pb.js";
+import type { AddStandbyRequest, ReplaceRequest } from "../../../lib/proto/gen/kvorum_membership_pb.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   DowngradeRequest_DowngradeAction as DowngradeAction,
@@ -26,9 +26,9 @@ import {
   type RangeRequest,
   type TxnRequest,
   type TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
-import type { ResignRequest } from "../../proto/gen/v3election_pb.js";
-import { alarmName } from "../../apply/alarm-name.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { ResignRequest } from "../../../lib/proto/gen/v3election_pb.js";
+import { alarmName } from "../../../state/apply/alarm-name.ts";
 import { MAX_PEER_URLS } from "../admin/peer-urls.ts";
 import { queuePrefix, queueRange } from "../concurrency/wait-queue.ts";
 

@@ -1,10 +1,10 @@
-import { DomainError, type Fault } from "../../base/domain-error.ts";
-import type { AuditResult } from "../../policy/audit-line.ts";
-import type { AuditOperation } from "../../policy/policy.ts";
-import type { AuthenticateRequest, ResponseHeader } from "../../proto/gen/rpc_pb.js";
-import { changeCountOf, type AppliedWrite, type CallAudit } from "../../rpc/call-audit.ts";
-import type { CallOrigin } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+import { DomainError, type Fault } from "../../../lib/base/domain-error.ts";
+import type { AuditResult } from "../../../state/policy/audit-line.ts";
+import type { AuditOperation } from "../../../state/policy/policy.ts";
+import type { AuthenticateRequest, ResponseHeader } from "../../../lib/proto/gen/rpc_pb.js";
+import { changeCountOf, type AppliedWrite, type CallAudit } from "../../../lib/rpc/call-audit.ts";
+import type { CallOrigin } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import type { AuditLog } from "./audit-log.ts";
 import { AUDITED_METHODS, keyAccess, type AuditedMethod } from "./audited-methods.ts";
 

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
-import { must } from "../../base/assert.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import { DomainError, type Fault } from "../../base/domain-error.ts";
-import { Event_EventType as EventType, type KeyValue } from "../../proto/gen/kv_pb.js";
-import { TxnRequestSchema, type ResponseHeader } from "../../proto/gen/rpc_pb.js";
+import { must } from "../../../lib/base/assert.ts";
+import { equalBytes } from "../../../lib/base/bytes.ts";
+import { DomainError, type Fault } from "../../../lib/base/domain-error.ts";
+import { Event_EventType as EventType, type KeyValue } from "../../../lib/proto/gen/kv_pb.js";
+import { TxnRequestSchema, type ResponseHeader } from "../../../lib/proto/gen/rpc_pb.js";
 import {
   CampaignResponseSchema,
   LeaderResponseSchema,
@@ -15,9 +15,9 @@ import {
   type LeaderKey,
   type LeaderRequest,
   type LeaderResponse,
-} from "../../proto/gen/v3election_pb.js";
-import type { CallContext, Implementation, StreamCall } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+} from "../../../lib/proto/gen/v3election_pb.js";
+import type { CallContext, Implementation, StreamCall } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import { headerOf } from "../header.ts";
 import { LongCall } from "../long-call.ts";
 import {

@@ -1,8 +1,13 @@
 import { create } from "@bufbuild/protobuf";
-import { DeleteRangeRequestSchema, RangeRequestSchema, type ResponseHeader } from "../../proto/gen/rpc_pb.js";
-import { LockResponseSchema, UnlockResponseSchema, type Lock, type LockRequest } from "../../proto/gen/v3lock_pb.js";
-import type { CallContext, Implementation } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+import { DeleteRangeRequestSchema, RangeRequestSchema, type ResponseHeader } from "../../../lib/proto/gen/rpc_pb.js";
+import {
+  LockResponseSchema,
+  UnlockResponseSchema,
+  type Lock,
+  type LockRequest,
+} from "../../../lib/proto/gen/v3lock_pb.js";
+import type { CallContext, Implementation } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import {
   queuePrefix,
   sessionLease,

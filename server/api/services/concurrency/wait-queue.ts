@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
-import { must } from "../../base/assert.ts";
-import { concatBytes } from "../../base/bytes.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Node } from "../../node/node.ts";
-import { Event_EventType as EventType, type KeyValue } from "../../proto/gen/kv_pb.js";
+import { must } from "../../../lib/base/assert.ts";
+import { concatBytes } from "../../../lib/base/bytes.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import { Event_EventType as EventType, type KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
@@ -17,10 +17,10 @@ import {
   type RangeRequest,
   type ResponseHeader,
   type TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { statusOf } from "../../rpc/fault-status.ts";
-import type { CallContext, Implementation } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { statusOf } from "../../../lib/rpc/fault-status.ts";
+import type { CallContext, Implementation } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import type { Access } from "../access.ts";
 import type { CallWatches } from "../watch/watch-feed.ts";
 

@@ -1,5 +1,5 @@
-import { DomainError } from "../../base/domain-error.ts";
-import type { Slices } from "../../base/slices.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
@@ -8,7 +8,7 @@ import {
   type RangeRequest,
   type RequestOp,
   type TxnRequest,
-} from "../../proto/gen/rpc_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
 import { checkOverlaps } from "./txn-overlaps.ts";
 
 /**

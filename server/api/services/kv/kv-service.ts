@@ -1,13 +1,13 @@
-import { checkTxnPermitted } from "../../apply/key-permissions.ts";
-import { isReadOnly } from "../../apply/txn.ts";
-import type { Caller } from "../../auth/caller.ts";
-import type { CallAccount } from "../../memory/call-account.ts";
-import type { Fetching } from "../../mvcc/fetching.ts";
-import { readPoint } from "../../mvcc/point-read.ts";
-import { planRange, unreservedPlanBytes, VERSION_BYTES } from "../../mvcc/range-plan.ts";
-import { buildRangeResponse, type RangeWireResponse } from "../../mvcc/range-wire-response.ts";
-import type { ActivePolicy } from "../../policy/active-policy.ts";
-import type { Node } from "../../node/node.ts";
+import { checkTxnPermitted } from "../../../state/apply/key-permissions.ts";
+import { isReadOnly } from "../../../state/apply/txn.ts";
+import type { Caller } from "../../../state/auth/caller.ts";
+import type { CallAccount } from "../../../lib/memory/call-account.ts";
+import type { Fetching } from "../../../state/mvcc/fetching.ts";
+import { readPoint } from "../../../state/mvcc/point-read.ts";
+import { planRange, unreservedPlanBytes, VERSION_BYTES } from "../../../state/mvcc/range-plan.ts";
+import { buildRangeResponse, type RangeWireResponse } from "../../../state/mvcc/range-wire-response.ts";
+import type { ActivePolicy } from "../../../state/policy/active-policy.ts";
+import type { Node } from "../../../member/assembly/node.ts";
 import type {
   CompactionResponse,
   DeleteRangeResponse,
@@ -17,8 +17,8 @@ import type {
   RangeResponse,
   TxnRequest,
   TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
-import type { CallContext, Implementation } from "../../rpc/service.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { CallContext, Implementation } from "../../../lib/rpc/service.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { finalizeResponse, completeHeader } from "../header.ts";
@@ -28,8 +28,8 @@ import { rangeStream } from "./range-stream.ts";
 import { refuseIfCorrupt, refuseOnLearner } from "../refusals.ts";
 import { writeWithinQuota, type GrowingCommand } from "../policy/write-within-quota.ts";
 import { write } from "../write.ts";
-import { isIndexOnly, readKeysOnly } from "../../mvcc/keys-only-range.ts";
-import type { Mvcc } from "../../mvcc/mvcc.ts";
+import { isIndexOnly, readKeysOnly } from "../../../state/mvcc/keys-only-range.ts";
+import type { Mvcc } from "../../../state/mvcc/mvcc.ts";
 
 /** etcd's KV service. Reads are served from local state at one revision, and writes go through the Raft log. */
 export function kvService(

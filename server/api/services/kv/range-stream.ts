@@ -1,20 +1,20 @@
-import type { Caller } from "../../auth/caller.ts";
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Fetching } from "../../mvcc/fetching.ts";
-import { readRange, type RangeWireResponse } from "../../mvcc/range-wire-response.ts";
-import { RangeChunks, streamBytes } from "../../mvcc/range-chunks.ts";
-import { StreamedRange } from "../../mvcc/streamed-range.ts";
-import type { Node } from "../../node/node.ts";
+import type { Caller } from "../../../state/auth/caller.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Fetching } from "../../../state/mvcc/fetching.ts";
+import { readRange, type RangeWireResponse } from "../../../state/mvcc/range-wire-response.ts";
+import { RangeChunks, streamBytes } from "../../../state/mvcc/range-chunks.ts";
+import { StreamedRange } from "../../../state/mvcc/streamed-range.ts";
+import type { Node } from "../../../member/assembly/node.ts";
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
   type RangeRequest,
   type RangeStreamResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { hasRevisionBounds } from "../../proto/revision-bounds.ts";
-import type { StreamCall } from "../../rpc/service.ts";
-import { Code, RpcError } from "../../rpc/status.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { hasRevisionBounds } from "../../../lib/proto/revision-bounds.ts";
+import type { StreamCall } from "../../../lib/rpc/service.ts";
+import { Code, RpcError } from "../../../lib/rpc/status.ts";
 import type { Access } from "../access.ts";
 import { consistencyLevels, awaitConsistency } from "../consistency-levels.ts";
 import { completeHeader } from "../header.ts";

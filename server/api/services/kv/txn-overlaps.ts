@@ -1,10 +1,10 @@
-import { byteString, compareByteStrings, type ByteString } from "../../base/byte-string.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { KeyFingerprints } from "../../base/key-fingerprints.ts";
-import { lowerBound } from "../../base/sorted-array.ts";
-import { sortInSlices } from "../../base/sort-in-slices.ts";
-import type { Slices } from "../../base/slices.ts";
-import type { RequestOp } from "../../proto/gen/rpc_pb.js";
+import { byteString, compareByteStrings, type ByteString } from "../../../lib/base/byte-string.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { KeyFingerprints } from "../../../lib/base/key-fingerprints.ts";
+import { lowerBound } from "../../../lib/base/sorted-array.ts";
+import { sortInSlices } from "../../../lib/base/sort-in-slices.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
+import type { RequestOp } from "../../../lib/proto/gen/rpc_pb.js";
 import { IntervalCounter } from "./interval-counter.ts";
 
 /** The number of operations that are checked in one time slice. */

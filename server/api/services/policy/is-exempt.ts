@@ -1,7 +1,7 @@
-import type { Caller } from "../../auth/caller.ts";
-import type { Node } from "../../node/node.ts";
-import { MAINTENANCE_MARK } from "../../rpc/maintenance-mark.ts";
-import type { CallContext } from "../../rpc/service.ts";
+import type { Caller } from "../../../state/auth/caller.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import { MAINTENANCE_MARK } from "../../../lib/rpc/maintenance-mark.ts";
+import type { CallContext } from "../../../lib/rpc/service.ts";
 
 /** Checks whether a call is exempt from quotas and rate limits. */
 export function isExempt(node: Node, call: CallContext, caller: Caller): boolean {

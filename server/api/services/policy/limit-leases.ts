@@ -1,6 +1,6 @@
-import type { Node } from "../../node/node.ts";
-import type { LeaseGrantRequest } from "../../proto/gen/rpc_pb.js";
-import type { UnaryHandler } from "../../rpc/service.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { LeaseGrantRequest } from "../../../lib/proto/gen/rpc_pb.js";
+import type { UnaryHandler } from "../../../lib/rpc/service.ts";
 import { isInterruption } from "../audit/call-auditor.ts";
 import { NO_KEYS, type RequestLimiter } from "./request-limiter.ts";
 

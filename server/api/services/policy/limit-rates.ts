@@ -1,10 +1,10 @@
-import { byteString } from "../../base/byte-string.ts";
-import type { Node } from "../../node/node.ts";
-import type { Admission } from "../../policy/rates/admission.ts";
-import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
-import type { Demand } from "../../policy/rates/demand.ts";
-import type { RangeRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
-import type { BoundMethod, CallContext, StreamCall, StreamHandler, UnaryHandler } from "../../rpc/service.ts";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Admission } from "../../../state/policy/rates/admission.ts";
+import type { CountedWatch } from "../../../state/policy/rates/counted-watch.ts";
+import type { Demand } from "../../../state/policy/rates/demand.ts";
+import type { RangeRequest, TxnRequest } from "../../../lib/proto/gen/rpc_pb.js";
+import type { BoundMethod, CallContext, StreamCall, StreamHandler, UnaryHandler } from "../../../lib/rpc/service.ts";
 import { checkTxnShape } from "../kv/kv-checks.ts";
 import { observeOutcome } from "../observe-outcome.ts";
 import { WrappedStream } from "../wrapped-stream.ts";

@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import { concatBytes } from "../../base/bytes.ts";
-import type { Operation } from "../../policy/total-by-account.ts";
+import { concatBytes } from "../../../lib/base/bytes.ts";
+import type { Operation } from "../../../state/policy/total-by-account.ts";
 import {
   DeleteRangeRequestSchema,
   PutRequestSchema,
@@ -10,9 +10,14 @@ import {
   type PutRequest,
   type RangeRequest,
   type TxnRequest,
-} from "../../proto/gen/rpc_pb.js";
-import type { CampaignRequest, LeaderRequest, ProclaimRequest, ResignRequest } from "../../proto/gen/v3election_pb.js";
-import type { LockRequest, UnlockRequest } from "../../proto/gen/v3lock_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type {
+  CampaignRequest,
+  LeaderRequest,
+  ProclaimRequest,
+  ResignRequest,
+} from "../../../lib/proto/gen/v3election_pb.js";
+import type { LockRequest, UnlockRequest } from "../../../lib/proto/gen/v3lock_pb.js";
 import { queuePrefix, queueRange } from "../concurrency/wait-queue.ts";
 import { NO_KEYS, type LimitedOperation } from "./request-limiter.ts";
 

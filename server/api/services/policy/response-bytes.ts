@@ -1,13 +1,13 @@
-import { WireResponse } from "../../mvcc/wire-response.ts";
-import type { KeyValue } from "../../proto/gen/kv_pb.js";
+import { WireResponse } from "../../../state/mvcc/wire-response.ts";
+import type { KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 import type {
   DeleteRangeResponse,
   LeaseTimeToLiveResponse,
   PutResponse,
   RangeResponse,
   TxnResponse,
-} from "../../proto/gen/rpc_pb.js";
-import type { LeaderResponse } from "../../proto/gen/v3election_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import type { LeaderResponse } from "../../../lib/proto/gen/v3election_pb.js";
 
 /** A response that can contain keys. The messages of RangeStream and LeaseLeases are all `WireResponse`s. */
 export type KeysResponse =

@@ -1,8 +1,8 @@
-import type { AccountTable } from "../../policy/account-table.ts";
-import type { Account } from "../../policy/account.ts";
-import type { ActivePolicy } from "../../policy/active-policy.ts";
-import type { Activity } from "../../policy/activity.ts";
-import type { LabeledValue, Metrics } from "../../ports/metrics.ts";
+import type { AccountTable } from "../../../state/policy/account-table.ts";
+import type { Account } from "../../../state/policy/account.ts";
+import type { ActivePolicy } from "../../../state/policy/active-policy.ts";
+import type { Activity } from "../../../state/policy/activity.ts";
+import type { LabeledValue, Metrics } from "../../../lib/ports/metrics.ts";
 import { registerRows } from "../telemetry/metric-rows.ts";
 
 /** The maximum number of accounts that appear in the metrics. It bounds the size and the duration of a scrape. */

@@ -1,4 +1,4 @@
-import type { BoundMethod } from "../../rpc/service.ts";
+import type { BoundMethod } from "../../../lib/rpc/service.ts";
 import { redirectStream } from "./redirect-stream.ts";
 import { redirectUnary } from "./redirect-unary.ts";
 import { Redirector, type RedirectSource } from "./redirector.ts";

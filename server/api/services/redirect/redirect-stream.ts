@@ -1,11 +1,11 @@
-import { DomainError } from "../../base/domain-error.ts";
-import type { ImpairmentCause } from "../../base/impairment-cause.ts";
-import type { Timer } from "../../ports/clock.ts";
-import { pause } from "../../ports/pause.ts";
-import { LINGER_MARK } from "../../rpc/redirect-mark.ts";
-import type { BoundMethod, MovePreparation, StreamCall, StreamHandler } from "../../rpc/service.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { ImpairmentCause } from "../../../lib/base/impairment-cause.ts";
+import type { Timer } from "../../../lib/ports/clock.ts";
+import { pause } from "../../../lib/ports/pause.ts";
+import { LINGER_MARK } from "../../../lib/rpc/redirect-mark.ts";
+import type { BoundMethod, MovePreparation, StreamCall, StreamHandler } from "../../../lib/rpc/service.ts";
 import { InterruptibleStream } from "../interruptible-stream.ts";
-import { followsRedirects } from "../../rpc/follows-redirects.ts";
+import { followsRedirects } from "../../../lib/rpc/follows-redirects.ts";
 import type { Redirector } from "./redirector.ts";
 
 type StreamMethod = Exclude<BoundMethod, { readonly kind: "unary" }>;

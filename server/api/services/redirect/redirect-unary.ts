@@ -1,11 +1,11 @@
-import type { Compatibility } from "../../base/compatibility.ts";
-import type { DomainError } from "../../base/domain-error.ts";
-import type { Redirection } from "../../base/redirection.ts";
-import { pause } from "../../ports/pause.ts";
-import type { BoundMethod, CallContext } from "../../rpc/service.ts";
+import type { Compatibility } from "../../../lib/base/compatibility.ts";
+import type { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Redirection } from "../../../lib/base/redirection.ts";
+import { pause } from "../../../lib/ports/pause.ts";
+import type { BoundMethod, CallContext } from "../../../lib/rpc/service.ts";
 import { consistencyLevels, type ConsistencyLevel } from "../consistency-levels.ts";
 import { WrappedCall } from "../wrapped-call.ts";
-import { followsRedirects, isFromGoClient } from "../../rpc/follows-redirects.ts";
+import { followsRedirects, isFromGoClient } from "../../../lib/rpc/follows-redirects.ts";
 import type { Redirector } from "./redirector.ts";
 
 type UnaryMethod = Extract<BoundMethod, { readonly kind: "unary" }>;

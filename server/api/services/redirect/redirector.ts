@@ -1,9 +1,9 @@
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { IMPAIRMENT_CAUSES } from "../../base/impairment-cause.ts";
-import { requestTimeoutMs } from "../../node/node-options.ts";
-import type { Node } from "../../node/node.ts";
-import type { CallContext, CallOrigin } from "../../rpc/service.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { IMPAIRMENT_CAUSES } from "../../../lib/base/impairment-cause.ts";
+import { requestTimeoutMs } from "../../../member/assembly/node-options.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { CallContext, CallOrigin } from "../../../lib/rpc/service.ts";
 
 /** How often etcd's Go client tries a call. */
 const GO_CLIENT_ATTEMPTS = 100;

@@ -1,4 +1,4 @@
-import type { Metrics } from "../../ports/metrics.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 
 /**
  * Registers the counter of requests, streams and connections that failed because of a bug. It should stay at zero, so

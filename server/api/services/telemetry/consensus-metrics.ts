@@ -1,10 +1,10 @@
-import { hexId } from "../../base/ids.ts";
-import { IMPAIRMENT_CAUSES } from "../../base/impairment-cause.ts";
-import type { Node } from "../../node/node.ts";
-import type { Metrics } from "../../ports/metrics.ts";
-import { AlarmType } from "../../proto/gen/rpc_pb.js";
-import { faultStatus } from "../../rpc/fault-status.ts";
-import { alarmName } from "../../apply/alarm-name.ts";
+import { hexId } from "../../../lib/base/ids.ts";
+import { IMPAIRMENT_CAUSES } from "../../../lib/base/impairment-cause.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
+import { AlarmType } from "../../../lib/proto/gen/rpc_pb.js";
+import { faultStatus } from "../../../lib/rpc/fault-status.ts";
+import { alarmName } from "../../../state/apply/alarm-name.ts";
 import { registerRows, seriesIfObserved, type MetricRow } from "./metric-rows.ts";
 
 /** Registers the Raft metrics: leadership, proposed, committed and applied entries, and apply and range latency. */

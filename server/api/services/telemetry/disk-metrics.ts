@@ -1,6 +1,6 @@
-import { Distribution, doublingBounds } from "../../base/distribution.ts";
-import type { Node } from "../../node/node.ts";
-import type { Metrics } from "../../ports/metrics.ts";
+import { Distribution, doublingBounds } from "../../../lib/base/distribution.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 /** Registers the disk metrics: WAL writes and syncs, store commits, defragmentation and snapshots. */

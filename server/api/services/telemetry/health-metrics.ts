@@ -1,5 +1,5 @@
-import type { Node } from "../../node/node.ts";
-import type { Metrics } from "../../ports/metrics.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 /** Registers the metrics that report the results of health checks. */

@@ -1,7 +1,7 @@
-import { hexId } from "../../base/ids.ts";
-import { KVORUM_VERSION } from "../../base/versions.ts";
-import type { Node } from "../../node/node.ts";
-import type { Metrics } from "../../ports/metrics.ts";
+import { hexId } from "../../../lib/base/ids.ts";
+import { KVORUM_VERSION } from "../../../lib/base/versions.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 /** The process information that the metrics report but that `Node` does not hold. */

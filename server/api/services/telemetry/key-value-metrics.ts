@@ -1,7 +1,7 @@
-import type { Node } from "../../node/node.ts";
-import { DEFAULT_QUOTA_BYTES } from "../../node/node-options.ts";
-import type { Metrics } from "../../ports/metrics.ts";
-import { AlarmType } from "../../proto/gen/rpc_pb.js";
+import type { Node } from "../../../member/assembly/node.ts";
+import { DEFAULT_QUOTA_BYTES } from "../../../member/assembly/node-options.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
+import { AlarmType } from "../../../lib/proto/gen/rpc_pb.js";
 import { registerRows, type MetricRow } from "./metric-rows.ts";
 
 /** Registers the key-value store's metrics: operation counts, sizes, revisions, compaction, hashing and watchers. */

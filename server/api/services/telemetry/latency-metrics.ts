@@ -1,5 +1,5 @@
-import type { Node } from "../../node/node.ts";
-import type { Metrics } from "../../ports/metrics.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import { registerRows, seriesIfObserved } from "./metric-rows.ts";
 
 const SEND_LOOP = "etcd_debugging_server_watch_send_loop";

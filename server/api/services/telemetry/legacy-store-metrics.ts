@@ -1,5 +1,5 @@
-import type { Compatibility } from "../../base/compatibility.ts";
-import type { Metrics } from "../../ports/metrics.ts";
+import type { Compatibility } from "../../../lib/base/compatibility.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 const NO_STORE = "Always 0, because Kvorum has no v2 store.";

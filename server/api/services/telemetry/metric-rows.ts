@@ -1,5 +1,5 @@
-import type { Distribution } from "../../base/distribution.ts";
-import type { LabeledDistribution, LabeledValue, Metrics } from "../../ports/metrics.ts";
+import type { Distribution } from "../../../lib/base/distribution.ts";
+import type { LabeledDistribution, LabeledValue, Metrics } from "../../../lib/ports/metrics.ts";
 
 /** One row in a table of metrics: the name, the help text, and a function that reads the value at each scrape. */
 export type MetricRow = readonly [name: string, help: string, read: () => number | readonly LabeledValue[]];

@@ -1,5 +1,5 @@
-import type { Node } from "../../node/node.ts";
-import type { Metrics } from "../../ports/metrics.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import { registerConsensusMetrics } from "./consensus-metrics.ts";
 import { registerDiskMetrics } from "./disk-metrics.ts";
 import { registerHealthMetrics } from "./health-metrics.ts";

@@ -1,5 +1,5 @@
-import { isReadOnly } from "../../apply/txn.ts";
-import type { SpanAttributes } from "../../ports/tracer.ts";
+import { isReadOnly } from "../../../state/apply/txn.ts";
+import type { SpanAttributes } from "../../../lib/ports/tracer.ts";
 import type {
   CompactionRequest,
   DeleteRangeRequest,
@@ -12,7 +12,7 @@ import type {
   TxnRequest,
   WatchRequest,
   WatchResponse,
-} from "../../proto/gen/rpc_pb.js";
+} from "../../../lib/proto/gen/rpc_pb.js";
 import { MAX_STREAM_RENEWALS } from "../keep-alive-streams.ts";
 import { watchStartKey } from "../watch/watch-permissions.ts";
 

@@ -1,4 +1,4 @@
-import type { Metrics } from "../../ports/metrics.ts";
+import type { Metrics } from "../../../lib/ports/metrics.ts";
 import { registerRows } from "./metric-rows.ts";
 
 const NO_PROXY = "Always 0 on a member. Only `etcd grpc-proxy` sets this metric.";

@@ -1,12 +1,12 @@
-import { TxnWireResponse } from "../../apply/txn-wire-response.ts";
-import { RangeWireResponse } from "../../mvcc/range-wire-response.ts";
-import type { LogFields } from "../../ports/logger.ts";
-import { InternalRaftRequestSchema } from "../../proto/gen/raft_internal_pb.js";
-import { RangeRequestSchema, TxnRequestSchema } from "../../proto/gen/rpc_pb.js";
-import { requestText } from "../../proto/request-text.ts";
-import type { TimedRequest } from "../../replica/apply-stats.ts";
-import { operationName } from "../../replica/operation-durations.ts";
-import { statusOf } from "../../rpc/fault-status.ts";
+import { TxnWireResponse } from "../../../state/apply/txn-wire-response.ts";
+import { RangeWireResponse } from "../../../state/mvcc/range-wire-response.ts";
+import type { LogFields } from "../../../lib/ports/logger.ts";
+import { InternalRaftRequestSchema } from "../../../lib/proto/gen/raft_internal_pb.js";
+import { RangeRequestSchema, TxnRequestSchema } from "../../../lib/proto/gen/rpc_pb.js";
+import { requestText } from "../../../lib/proto/request-text.ts";
+import type { TimedRequest } from "../../../member/tasks/apply-stats.ts";
+import { operationName } from "../../../member/tasks/operation-durations.ts";
+import { statusOf } from "../../../lib/rpc/fault-status.ts";
 
 /** The kinds of entries that are safe to log, because they contain no password or token. */
 const LOGGABLE_ENTRY_KINDS = ["range", "put", "deleteRange", "txn", "compaction", "leaseGrant", "leaseRevoke"] as const;

@@ -1,9 +1,9 @@
-import type { Compatibility } from "../../base/compatibility.ts";
-import { Fifo } from "../../base/fifo.ts";
-import type { Span, SpanAttributes, Tracer } from "../../ports/tracer.ts";
-import { statusOf } from "../../rpc/fault-status.ts";
-import type { BoundMethod, CallContext, StreamCall } from "../../rpc/service.ts";
-import { INTERNAL_ERROR_STATUS, Code, type Status } from "../../rpc/status.ts";
+import type { Compatibility } from "../../../lib/base/compatibility.ts";
+import { Fifo } from "../../../lib/base/fifo.ts";
+import type { Span, SpanAttributes, Tracer } from "../../../lib/ports/tracer.ts";
+import { statusOf } from "../../../lib/rpc/fault-status.ts";
+import type { BoundMethod, CallContext, StreamCall } from "../../../lib/rpc/service.ts";
+import { INTERNAL_ERROR_STATUS, Code, type Status } from "../../../lib/rpc/status.ts";
 import { OPERATION_SPANS, type OperationSpan } from "./operation-spans.ts";
 import { WrappedStream } from "../wrapped-stream.ts";
 

@@ -1,6 +1,6 @@
-import type { Revision } from "../../base/ids.ts";
-import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { MAX_EVENTS_AT_ONCE } from "../../../state/mvcc/watch-hub.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { MAX_MERGED_BYTES } from "./watch-sender.ts";
 

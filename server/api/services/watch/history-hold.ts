@@ -1,8 +1,8 @@
-import type { Revision } from "../../base/ids.ts";
-import type { Mvcc } from "../../mvcc/mvcc.ts";
-import type { Node } from "../../node/node.ts";
-import type { Timer } from "../../ports/clock.ts";
-import type { HeldReads } from "../../replica/store/store-reader.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Mvcc } from "../../../state/mvcc/mvcc.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Timer } from "../../../lib/ports/clock.ts";
+import type { HeldReads } from "../../../member/tasks/store/store-reader.ts";
 
 /** A hold takes new responses for this long, and expires after twice this time. */
 const PERIOD_MS = 1000;

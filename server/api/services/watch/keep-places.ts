@@ -1,7 +1,7 @@
-import type { Revision } from "../../base/ids.ts";
-import { Pace } from "../../base/pace.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { nextIteration, pause } from "../../ports/pause.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { Pace } from "../../../lib/base/pace.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { nextIteration, pause } from "../../../lib/ports/pause.ts";
 import type { Watcher } from "./watcher.ts";
 
 /** The poll interval while a watcher catches up. */

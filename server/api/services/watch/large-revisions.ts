@@ -1,6 +1,6 @@
-import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
-import { sharedRevisionCopy } from "../../mvcc/history-events.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
+import { EVENT_OBJECT_BYTES } from "../../../state/mvcc/events.ts";
+import { sharedRevisionCopy } from "../../../state/mvcc/history-events.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import { totalEventBytes } from "./watch-bytes.ts";
 
 /** The streams that have queued each in-memory copy of a large revision. */

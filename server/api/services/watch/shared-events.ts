@@ -1,11 +1,11 @@
-import { ChurnMap } from "../../base/churn-map.ts";
-import { Fifo } from "../../base/fifo.ts";
-import type { KeyVersion } from "../../mvcc/key-version.ts";
-import { decodeRecord } from "../../mvcc/record-codec.ts";
-import { RevisionMap } from "../../mvcc/revision-map.ts";
-import type { LoopClock } from "../../ports/clock.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
-import { withPreviousRecord } from "../../proto/watch-codec.ts";
+import { ChurnMap } from "../../../lib/base/churn-map.ts";
+import { Fifo } from "../../../lib/base/fifo.ts";
+import type { KeyVersion } from "../../../state/mvcc/key-version.ts";
+import { decodeRecord } from "../../../state/mvcc/record-codec.ts";
+import { RevisionMap } from "../../../state/mvcc/revision-map.ts";
+import type { LoopClock } from "../../../lib/ports/clock.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
+import { withPreviousRecord } from "../../../lib/proto/watch-codec.ts";
 
 /** The number of holds that are released in one event-loop iteration. One revision may have a million events. */
 const RELEASES_PER_ITERATION = 4096;

@@ -1,8 +1,8 @@
-import { DomainError } from "../../base/domain-error.ts";
-import type { Admission } from "../../policy/rates/admission.ts";
-import type { Demand } from "../../policy/rates/demand.ts";
-import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
-import type { CallContext } from "../../rpc/service.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Admission } from "../../../state/policy/rates/admission.ts";
+import type { Demand } from "../../../state/policy/rates/demand.ts";
+import type { WatchCreateRequest } from "../../../lib/proto/gen/rpc_pb.js";
+import type { CallContext } from "../../../lib/rpc/service.ts";
 import { DEMAND_BYTES, type RequestLimiter } from "../policy/request-limiter.ts";
 import { watchRefusalReason, watchStartKey } from "./watch-permissions.ts";
 import type { WatchStream } from "./watch-stream.ts";

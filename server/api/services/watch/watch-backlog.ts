@@ -1,8 +1,8 @@
-import type { Revision } from "../../base/ids.ts";
-import type { CallAccount } from "../../memory/call-account.ts";
-import { TINY_BYTES } from "../../memory/client-limits.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { CallAccount } from "../../../lib/memory/call-account.ts";
+import { TINY_BYTES } from "../../../lib/memory/client-limits.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import { isQueuedLarge, LargeRevisions } from "./large-revisions.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 

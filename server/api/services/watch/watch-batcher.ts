@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../ports/clock.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
 
 /**
  * A response counts toward the rate limit only if the same watcher received another response within this time, because

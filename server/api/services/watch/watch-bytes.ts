@@ -1,4 +1,4 @@
-import type { Event, KeyValue } from "../../proto/gen/kv_pb.js";
+import type { Event, KeyValue } from "../../../lib/proto/gen/kv_pb.js";
 
 /** A list with at least this many events may be sent to many watchers, so its size is computed once and cached. */
 const MIN_CACHED_EVENTS = 16;

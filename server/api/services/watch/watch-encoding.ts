@@ -1,10 +1,10 @@
-import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
-import type { WatchResponse } from "../../proto/gen/rpc_pb.js";
-import type { SharedEncoding } from "../../proto/shared-encoding.ts";
-import { encodeEvents, encodeWithSharedEvents, encodeWatchResponse } from "../../proto/watch-codec.ts";
-import type { Node } from "../../node/node.ts";
-import type { Fetching } from "../../mvcc/fetching.ts";
+import { MAX_EVENTS_AT_ONCE } from "../../../state/mvcc/watch-hub.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
+import type { WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import type { SharedEncoding } from "../../../lib/proto/shared-encoding.ts";
+import { encodeEvents, encodeWithSharedEvents, encodeWatchResponse } from "../../../lib/proto/watch-codec.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Fetching } from "../../../state/mvcc/fetching.ts";
 
 /** A response that has already been encoded. */
 class EncodedResponse {

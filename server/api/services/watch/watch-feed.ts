@@ -1,13 +1,13 @@
-import type { CallAccount } from "../../memory/call-account.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { Fifo } from "../../base/fifo.ts";
-import type { Revision } from "../../base/ids.ts";
-import type { Node } from "../../node/node.ts";
-import type { StoredRevision } from "../../replica/store/stored-revision.ts";
-import type { WatchSink } from "../../replica/store/watch-sink.ts";
-import type { WatchHandle } from "../../replica/store/watchers.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
-import type { CallContext } from "../../rpc/service.ts";
+import type { CallAccount } from "../../../lib/memory/call-account.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { Fifo } from "../../../lib/base/fifo.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { StoredRevision } from "../../../member/tasks/store/stored-revision.ts";
+import type { WatchSink } from "../../../member/tasks/store/watch-sink.ts";
+import type { WatchHandle } from "../../../member/tasks/store/watchers.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
+import type { CallContext } from "../../../lib/rpc/service.ts";
 import type { Access } from "../access.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 

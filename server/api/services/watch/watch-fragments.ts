@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
-import type { Slices } from "../../base/slices.ts";
-import { WatchResponseSchema, type WatchResponse } from "../../proto/gen/rpc_pb.js";
-import { eventSize } from "../../proto/watch-codec.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
+import { WatchResponseSchema, type WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import { eventSize } from "../../../lib/proto/watch-codec.ts";
 
 /** The maximum encoding overhead of an event in a response. */
 const EVENT_OVERHEAD_BYTES = 8;

@@ -1,5 +1,5 @@
-import { Fifo } from "../../base/fifo.ts";
-import type { LoopClock } from "../../ports/clock.ts";
+import { Fifo } from "../../../lib/base/fifo.ts";
+import type { LoopClock } from "../../../lib/ports/clock.ts";
 
 /** The work of all streams in one event-loop iteration. Checking or removing a watcher is one unit. */
 const UNITS_PER_ITERATION = 800;

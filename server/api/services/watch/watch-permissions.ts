@@ -1,9 +1,9 @@
-import type { RequestKeyRange } from "../../auth/permission-ranges.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Node } from "../../node/node.ts";
-import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
-import { faultStatus } from "../../rpc/fault-status.ts";
-import type { CallContext } from "../../rpc/service.ts";
+import type { RequestKeyRange } from "../../../state/auth/permission-ranges.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { WatchCreateRequest } from "../../../lib/proto/gen/rpc_pb.js";
+import { faultStatus } from "../../../lib/rpc/fault-status.ts";
+import type { CallContext } from "../../../lib/rpc/service.ts";
 import type { Access } from "../access.ts";
 import { LongCall } from "../long-call.ts";
 

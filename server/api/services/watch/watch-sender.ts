@@ -1,19 +1,19 @@
-import { DomainError } from "../../base/domain-error.ts";
-import type { Revision } from "../../base/ids.ts";
-import type { CallAccount } from "../../memory/call-account.ts";
-import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
-import type { Node } from "../../node/node.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
-import type { WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
-import { watchResponseSize } from "../../proto/watch-codec.ts";
-import { PART_BYTES, type StoredRevision } from "../../replica/store/stored-revision.ts";
-import type { StreamCall } from "../../rpc/service.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { CallAccount } from "../../../lib/memory/call-account.ts";
+import { EVENT_OBJECT_BYTES } from "../../../state/mvcc/events.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
+import type { WatchRequest, WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import { watchResponseSize } from "../../../lib/proto/watch-codec.ts";
+import { PART_BYTES, type StoredRevision } from "../../../member/tasks/store/stored-revision.ts";
+import type { StreamCall } from "../../../lib/rpc/service.ts";
 import type { HistoryHold } from "./history-hold.ts";
 import { totalEventBytes } from "./watch-bytes.ts";
 import { encodeLargeResponse, isLargeResponse } from "./watch-encoding.ts";
 import { splitFragments } from "./watch-fragments.ts";
 import { PreviousValues } from "./previous-values.ts";
-import { TINY_BYTES } from "../../memory/client-limits.ts";
+import { TINY_BYTES } from "../../../lib/memory/client-limits.ts";
 
 /** The maximum size of a response that merges several revisions. Many clients reject messages above 4 MiB. */
 export const MAX_MERGED_BYTES = 3 * 1024 * 1024;

@@ -1,7 +1,7 @@
-import type { Node } from "../../node/node.ts";
-import type { Watch, WatchRequest, WatchResponse } from "../../proto/gen/rpc_pb.js";
-import type { Implementation, StreamCall } from "../../rpc/service.ts";
-import { DomainError } from "../../base/domain-error.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { Watch, WatchRequest, WatchResponse } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Implementation, StreamCall } from "../../../lib/rpc/service.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
 import type { Access } from "../access.ts";
 import type { RequestLimiter } from "../policy/request-limiter.ts";
 import { refuseOnLearner } from "../refusals.ts";

@@ -1,19 +1,19 @@
-import type { CallAccount } from "../../memory/call-account.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { IdMap } from "../../base/id-map.ts";
-import { keyUnits, RESPONSE_UNITS } from "../../base/pace.ts";
-import type { Node } from "../../node/node.ts";
-import type { CountedWatch } from "../../policy/rates/counted-watch.ts";
-import { ROUGHLY, type Timer } from "../../ports/clock.ts";
+import type { CallAccount } from "../../../lib/memory/call-account.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { IdMap } from "../../../lib/base/id-map.ts";
+import { keyUnits, RESPONSE_UNITS } from "../../../lib/base/pace.ts";
+import type { Node } from "../../../member/assembly/node.ts";
+import type { CountedWatch } from "../../../state/policy/rates/counted-watch.ts";
+import { ROUGHLY, type Timer } from "../../../lib/ports/clock.ts";
 import {
   WatchCreateRequest_FilterType as FilterType,
   type WatchCreateRequest,
   type WatchRequest,
   type WatchResponse,
-} from "../../proto/gen/rpc_pb.js";
-import { faultStatus } from "../../rpc/fault-status.ts";
-import { followsRedirects, isFromGoClient } from "../../rpc/follows-redirects.ts";
-import type { StreamCall } from "../../rpc/service.ts";
+} from "../../../lib/proto/gen/rpc_pb.js";
+import { faultStatus } from "../../../lib/rpc/fault-status.ts";
+import { followsRedirects, isFromGoClient } from "../../../lib/rpc/follows-redirects.ts";
+import type { StreamCall } from "../../../lib/rpc/service.ts";
 import { keepPlaces } from "./keep-places.ts";
 import { previousValueBytes } from "./previous-values.ts";
 import { Watcher, type WatcherOwner } from "./watcher.ts";

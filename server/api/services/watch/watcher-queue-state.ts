@@ -1,8 +1,8 @@
-import type { RequestKeyRange } from "../../auth/permission-ranges.ts";
-import type { Revision } from "../../base/ids.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
-import type { WatchCreateRequest } from "../../proto/gen/rpc_pb.js";
-import type { StoredRevision } from "../../replica/store/stored-revision.ts";
+import type { RequestKeyRange } from "../../../state/auth/permission-ranges.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
+import type { WatchCreateRequest } from "../../../lib/proto/gen/rpc_pb.js";
+import type { StoredRevision } from "../../../member/tasks/store/stored-revision.ts";
 import type { EventRun } from "./event-run.ts";
 import type { HistoryHold } from "./history-hold.ts";
 import type { WatchResponseOptions } from "./watch-sender.ts";

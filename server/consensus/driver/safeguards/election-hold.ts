@@ -1,8 +1,8 @@
-import { hexId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { PastRemoval } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { MessageType } from "../../proto/raft-message.ts";
+import { hexId } from "../../../lib/base/ids.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { PastRemoval } from "../../../lib/ports/log.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { MessageType } from "../../../lib/proto/raft-message.ts";
 
 /**
  * The interval between warnings about the hold. The first warning is delayed, because the other members may elect a

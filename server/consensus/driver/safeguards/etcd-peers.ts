@@ -1,8 +1,8 @@
-import { hexId, type NodeId } from "../../base/ids.ts";
-import type { LogClient } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { isKvorumOnlyEntry } from "../../proto/kvorum-only.ts";
-import type { Entry } from "../../proto/raft-message.ts";
+import { hexId, type NodeId } from "../../../lib/base/ids.ts";
+import type { LogClient } from "../../../lib/ports/log.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { isKvorumOnlyEntry } from "../../../lib/proto/kvorum-only.ts";
+import type { Entry } from "../../../lib/proto/raft-message.ts";
 
 const WITHHELD_MESSAGE =
   "a member runs etcd, which cannot apply a membership change that it lacks. It gets a snapshot once the other members " +

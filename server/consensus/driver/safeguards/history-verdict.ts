@@ -1,6 +1,6 @@
-import type { Index, NodeId } from "../../base/ids.ts";
-import { conflicts, endingAt } from "../../base/term-history.ts";
-import type { LogHistory } from "../../ports/log-comparison.ts";
+import type { Index, NodeId } from "../../../lib/base/ids.ts";
+import { conflicts, endingAt } from "../../../lib/base/term-history.ts";
+import type { LogHistory } from "../../../lib/ports/log-comparison.ts";
 
 /** A voter's response to a request for its history. It is undefined if the voter is silent. */
 export type VoterResponse = LogHistory | undefined;

@@ -1,7 +1,7 @@
-import { hexId, type NodeId } from "../../base/ids.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { RemovalListener } from "../../ports/log.ts";
-import type { DataMismatch } from "../../ports/peer-handlers.ts";
+import { hexId, type NodeId } from "../../../lib/base/ids.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import type { RemovalListener } from "../../../lib/ports/log.ts";
+import type { DataMismatch } from "../../../lib/ports/peer-handlers.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 import type { ElectionHold } from "./election-hold.ts";
 import { lacksQuorum } from "./lacks-quorum.ts";

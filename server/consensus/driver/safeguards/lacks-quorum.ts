@@ -1,4 +1,4 @@
-import type { NodeId } from "../../base/ids.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
 import { jointVoteResult, jointVoters } from "../../raft/quorum-joint.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 

@@ -1,6 +1,6 @@
-import type { NodeId } from "../../base/ids.ts";
-import { isLandmark, withLandmark, type TermHistory } from "../../base/term-history.ts";
-import type { LogHistory } from "../../ports/log-comparison.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
+import { isLandmark, withLandmark, type TermHistory } from "../../../lib/base/term-history.ts";
+import type { LogHistory } from "../../../lib/ports/log-comparison.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 
 /** Describes a member's whole log, given the history of its applied entries. */

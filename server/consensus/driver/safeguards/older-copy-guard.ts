@@ -1,10 +1,10 @@
-import { ExplainedError } from "../../base/explained-error.ts";
-import { hexId, NO_NODE, type Index, type NodeId } from "../../base/ids.ts";
-import { entryFingerprint, hasRivalTerm } from "../../base/term-history.ts";
-import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
-import type { LogClient } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { EntryType, MessageType, type Message } from "../../proto/raft-message.ts";
+import { ExplainedError } from "../../../lib/base/explained-error.ts";
+import { hexId, NO_NODE, type Index, type NodeId } from "../../../lib/base/ids.ts";
+import { entryFingerprint, hasRivalTerm } from "../../../lib/base/term-history.ts";
+import type { LogComparison, LogEnd } from "../../../lib/ports/log-comparison.ts";
+import type { LogClient } from "../../../lib/ports/log.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { EntryType, MessageType, type Message } from "../../../lib/proto/raft-message.ts";
 import { isUpToDate, type EntryId } from "../../raft/log.ts";
 import type { MemoryStorage } from "../../raft/memory-storage.ts";
 import { jointVoters } from "../../raft/quorum-joint.ts";

@@ -1,7 +1,7 @@
-import { hexId, NO_NODE, type NodeId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { RemovalListener } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { hexId, NO_NODE, type NodeId } from "../../../lib/base/ids.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { RemovalListener } from "../../../lib/ports/log.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 import type { ElectionHold } from "./election-hold.ts";
 import { lacksQuorum } from "./lacks-quorum.ts";

@@ -1,10 +1,10 @@
-import { hexId, NO_NODE, type NodeId, type Term } from "../../base/ids.ts";
-import { conflicts, termAt, type TermHistory } from "../../base/term-history.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { LogHistory } from "../../ports/log-comparison.ts";
-import type { LogClient } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { MessageType, type Message } from "../../proto/raft-message.ts";
+import { hexId, NO_NODE, type NodeId, type Term } from "../../../lib/base/ids.ts";
+import { conflicts, termAt, type TermHistory } from "../../../lib/base/term-history.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { LogHistory } from "../../../lib/ports/log-comparison.ts";
+import type { LogClient } from "../../../lib/ports/log.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { MessageType, type Message } from "../../../lib/proto/raft-message.ts";
 import { jointVoters } from "../../raft/quorum-joint.ts";
 import type { RawNode } from "../../raft/raw-node.ts";
 import { continuesLog, hasPrimaryLostEntries, provesCommitted, type VoterResponse } from "./history-verdict.ts";

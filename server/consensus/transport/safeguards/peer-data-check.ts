@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type Index, type NodeId, parseHexId } from "../../base/ids.ts";
-import type { DataMismatch } from "../../ports/peer-handlers.ts";
+import { hexId, type Index, type NodeId, parseHexId } from "../../../lib/base/ids.ts";
+import type { DataMismatch } from "../../../lib/ports/peer-handlers.ts";
 import { getHeader } from "../network-identity.ts";
 import { PeerProcessCheck, type PeerProcessCheckOptions } from "./peer-process-check.ts";
 

@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from "node:http";
-import { hexId, type NodeId, parseHexId } from "../../base/ids.ts";
-import type { TermStart } from "../../base/term-history.ts";
-import type { LogComparison, LogEnd } from "../../ports/log-comparison.ts";
-import type { PeerHandlers } from "../../ports/peer-handlers.ts";
+import { hexId, type NodeId, parseHexId } from "../../../lib/base/ids.ts";
+import type { TermStart } from "../../../lib/base/term-history.ts";
+import type { LogComparison, LogEnd } from "../../../lib/ports/log-comparison.ts";
+import type { PeerHandlers } from "../../../lib/ports/peer-handlers.ts";
 import { getHeader, senderUrls } from "../network-identity.ts";
 
 /** The header with the sender's incarnation, a random ID that identifies one process of a member. */

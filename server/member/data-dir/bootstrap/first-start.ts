@@ -1,15 +1,15 @@
-import { runToCompletion } from "../../base/slices.ts";
+import { runToCompletion } from "../../../lib/base/slices.ts";
 import { basename, dirname, join } from "node:path";
-import { StateMachine } from "../../apply/state-machine.ts";
-import type { Store } from "../../backend/store.ts";
-import type { Disk } from "../../ports/disk.ts";
-import { removeWal, Wal, walExists } from "../../wal/wal.ts";
+import { StateMachine } from "../../../state/apply/state-machine.ts";
+import type { Store } from "../../../storage/backend/store.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import { removeWal, Wal, walExists } from "../../../storage/wal/wal.ts";
 import { DATA_FORMAT, readFormat, writeFormat } from "../format-file.ts";
 import { allStoreFolders, removeLeftovers, storeFolder, syncDirectoryEntries } from "../store/store-folders.ts";
 import { bootstrapExisting, bootstrapNew, type BootstrapState } from "./bootstrap.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { EMPTY_ORIGIN, type DataOrigin } from "../safeguards/data-origin.ts";
-import { makeDurableFolder } from "../../files/durable-folder.ts";
+import { makeDurableFolder } from "../../../storage/disk/durable-folder.ts";
 import {
   newLogIdentity,
   readLogIdentity,

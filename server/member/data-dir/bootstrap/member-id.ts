@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import type { ClusterId, NodeId } from "../../base/ids.ts";
+import type { ClusterId, NodeId } from "../../../lib/base/ids.ts";
 
 /**
  * Derives a member's ID from its peer URLs. It uses etcd's algorithm, so that all members of a new cluster compute the

@@ -1,6 +1,6 @@
-import type { Clock } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { pause } from "../../ports/pause.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { pause } from "../../../lib/ports/pause.ts";
 
 /** The time limit that all DNS lookups of one member start share (etcd's VerifyBootstrap). */
 const RESOLVE_TIMEOUT_MS = 30_000;

@@ -1,8 +1,8 @@
-import type { Index } from "../../base/ids.ts";
-import type { Disk } from "../../ports/disk.ts";
+import type { Index } from "../../../lib/base/ids.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import { DataFolderError, NewerFormatError } from "../data-folder-error.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../storage/disk/durable-file.ts";
 import { conversionMarkerPath, hasConversionMarker } from "../safeguards/etcd-guard.ts";
 
 const FORMAT_VERSION = 2;

@@ -1,5 +1,5 @@
-import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
-import type { ShortLog } from "../../wal/log-tail.ts";
+import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
+import type { ShortLog } from "../../../storage/wal/log-tail.ts";
 import { DataFolderError } from "../data-folder-error.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { logBytes } from "./continued-log.ts";

@@ -1,10 +1,15 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import { operationOf } from "../../apply/operation.ts";
-import { COMPATIBILITIES } from "../../base/compatibility.ts";
-import { formatMinorVersion, isOlderVersion, parseStoredVersion, type MinorVersion } from "../../base/minor-version.ts";
-import { newerOf } from "../../cluster/entry-version.ts";
-import { requestOfEntry } from "../../proto/entry-request.ts";
-import type { Entry } from "../../proto/raft-message.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import { operationOf } from "../../../state/apply/operation.ts";
+import { COMPATIBILITIES } from "../../../lib/base/compatibility.ts";
+import {
+  formatMinorVersion,
+  isOlderVersion,
+  parseStoredVersion,
+  type MinorVersion,
+} from "../../../lib/base/minor-version.ts";
+import { newerOf } from "../../../state/cluster/entry-version.ts";
+import { requestOfEntry } from "../../../lib/proto/entry-request.ts";
+import type { Entry } from "../../../lib/proto/raft-message.ts";
 
 /** The cluster version while the versions of some members are unknown. */
 const UNDECIDED: MinorVersion = { major: 3, minor: 0 };

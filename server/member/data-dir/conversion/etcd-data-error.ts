@@ -1,6 +1,6 @@
-import { WireError } from "../../proto/wire-error.ts";
-import { SnapshotError } from "../../snapshot/snapshot-error.ts";
-import { WalError } from "../../wal/wal-error.ts";
+import { WireError } from "../../../lib/proto/wire-error.ts";
+import { SnapshotError } from "../../../storage/snapshot/snapshot-error.ts";
+import { WalError } from "../../../storage/wal/wal-error.ts";
 import { DataFolderError } from "../data-folder-error.ts";
 import type { DataFolder } from "../data-folder.ts";
 

@@ -1,9 +1,9 @@
-import type { RecoveredState } from "../../apply/state-loader.ts";
-import { StateMachine } from "../../apply/state-machine.ts";
-import { runToCompletion } from "../../base/slices.ts";
+import type { RecoveredState } from "../../../state/apply/state-loader.ts";
+import { StateMachine } from "../../../state/apply/state-machine.ts";
+import { runToCompletion } from "../../../lib/base/slices.ts";
 import { MACHINE_OPTIONS } from "../stopped-member/entry-applier.ts";
-import type { Disk } from "../../ports/disk.ts";
-import { BboltReader } from "../../snapshot/bbolt-reader.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import { BboltReader } from "../../../storage/snapshot/bbolt-reader.ts";
 
 /** What one of etcd's database files says about itself. Its records have not been read. */
 export interface EtcdDatabase {

@@ -1,9 +1,9 @@
-import { hexId, type Index, type NodeId } from "../../base/ids.ts";
-import { decodeUtf8 } from "../../base/utf8-text.ts";
-import { parseMemberContext } from "../../cluster/member-json.ts";
-import type { Member } from "../../cluster/member.ts";
-import { decodeConfChange } from "../../proto/raft-codec-confchange.ts";
-import { ConfChangeType, type ConfState, type Entry } from "../../proto/raft-message.ts";
+import { hexId, type Index, type NodeId } from "../../../lib/base/ids.ts";
+import { decodeUtf8 } from "../../../lib/base/utf8-text.ts";
+import { parseMemberContext } from "../../../state/cluster/member-json.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import { decodeConfChange } from "../../../lib/proto/raft-codec-confchange.ts";
+import { ConfChangeType, type ConfState, type Entry } from "../../../lib/proto/raft-message.ts";
 import { EMPTY_CONF_STATE } from "../bootstrap/first-start.ts";
 import type { WalSurvey } from "../wal-survey.ts";
 import { cannotConvert } from "./etcd-data-error.ts";

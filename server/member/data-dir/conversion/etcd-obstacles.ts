@@ -1,11 +1,11 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import { hexId } from "../../base/ids.ts";
-import { decodeUtf8 } from "../../base/utf8-text.ts";
-import { parseMemberContext } from "../../cluster/member-json.ts";
-import { isKvorumOnlyEntry } from "../../proto/kvorum-only.ts";
-import { decodeConfChange } from "../../proto/raft-codec-confchange.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
-import type { ShortLog } from "../../wal/log-tail.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import { hexId } from "../../../lib/base/ids.ts";
+import { decodeUtf8 } from "../../../lib/base/utf8-text.ts";
+import { parseMemberContext } from "../../../state/cluster/member-json.ts";
+import { isKvorumOnlyEntry } from "../../../lib/proto/kvorum-only.ts";
+import { decodeConfChange } from "../../../lib/proto/raft-codec-confchange.ts";
+import { EntryType, type Entry } from "../../../lib/proto/raft-message.ts";
+import type { ShortLog } from "../../../storage/wal/log-tail.ts";
 
 const CATCH_UP_ADVICE =
   "start the member with Kvorum, wait until it has caught up and the change is complete, stop it, and convert again";

@@ -1,6 +1,6 @@
-import { COMPATIBILITIES } from "../../base/compatibility.ts";
-import { formatMinorVersion, isOlderVersion, opensDataOf, type MinorVersion } from "../../base/minor-version.ts";
-import type { ShortLog } from "../../wal/log-tail.ts";
+import { COMPATIBILITIES } from "../../../lib/base/compatibility.ts";
+import { formatMinorVersion, isOlderVersion, opensDataOf, type MinorVersion } from "../../../lib/base/minor-version.ts";
+import type { ShortLog } from "../../../storage/wal/log-tail.ts";
 import { logBytes } from "./continued-log.ts";
 
 /** What etcd's start and its first writes add to the database. */

@@ -1,7 +1,7 @@
 import { basename, join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
-import { DiskError, noSpaceError } from "../../ports/disk-error.ts";
-import { snapFileIndex } from "../../snapshot/snap-file.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import { DiskError, noSpaceError } from "../../../lib/ports/disk-error.ts";
+import { snapFileIndex } from "../../../storage/snapshot/snap-file.ts";
 import { DataFolderError } from "../data-folder-error.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { isPrepared, writeFormat } from "../format-file.ts";

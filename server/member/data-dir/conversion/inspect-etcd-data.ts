@@ -1,20 +1,20 @@
 import { join } from "node:path";
-import { must } from "../../base/assert.ts";
-import type { Compatibility } from "../../base/compatibility.ts";
-import { hexId, type Term } from "../../base/ids.ts";
+import { must } from "../../../lib/base/assert.ts";
+import type { Compatibility } from "../../../lib/base/compatibility.ts";
+import { hexId, type Term } from "../../../lib/base/ids.ts";
 import {
   formatMinorVersion,
   IMPLICIT_STORAGE_VERSION,
   isOlderVersion,
   opensDataOf,
   type MinorVersion,
-} from "../../base/minor-version.ts";
-import type { Member } from "../../cluster/member.ts";
-import type { Disk } from "../../ports/disk.ts";
-import type { ConfState } from "../../proto/raft-message.ts";
-import { receivedDatabaseName } from "../../snapshot/snap-file.ts";
-import { readLogTail, type LogTail, type ShortLog } from "../../wal/log-tail.ts";
-import { walExists } from "../../wal/wal.ts";
+} from "../../../lib/base/minor-version.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import type { ConfState } from "../../../lib/proto/raft-message.ts";
+import { receivedDatabaseName } from "../../../storage/snapshot/snap-file.ts";
+import { readLogTail, type LogTail, type ShortLog } from "../../../storage/wal/log-tail.ts";
+import { walExists } from "../../../storage/wal/wal.ts";
 import { EMPTY_CONF_STATE } from "../bootstrap/first-start.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { isPrepared } from "../format-file.ts";

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import { DataFolderError } from "../data-folder-error.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../storage/disk/durable-file.ts";
 import { parseObject } from "./conversion-marker.ts";
 import { isCompatibilityName } from "./data-release.ts";
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
-import type { Snapshot } from "../../proto/raft-message.ts";
-import { decodeSnapFile, snapFileName } from "../../snapshot/snap-file.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import type { Snapshot } from "../../../lib/proto/raft-message.ts";
+import { decodeSnapFile, snapFileName } from "../../../storage/snapshot/snap-file.ts";
 import type { DataFolder } from "../data-folder.ts";
 import type { WalMarker } from "../wal-survey.ts";
 

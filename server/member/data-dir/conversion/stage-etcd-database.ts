@@ -1,14 +1,19 @@
 import { join } from "node:path";
-import { ALL_BUCKETS, BUCKETS } from "../../backend/buckets.ts";
-import type { Store } from "../../backend/store.ts";
-import { V2Store } from "../../cluster/v2-store.ts";
-import type { Disk } from "../../ports/disk.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { databaseBytes, databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
-import { encodeSnapFile, snapFileName } from "../../snapshot/snap-file.ts";
-import type { ShortLog } from "../../wal/log-tail.ts";
+import { ALL_BUCKETS, BUCKETS } from "../../../storage/backend/buckets.ts";
+import type { Store } from "../../../storage/backend/store.ts";
+import { V2Store } from "../../../state/cluster/v2-store.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import {
+  databaseBytes,
+  databaseChunks,
+  layOutDatabase,
+  type RowBatches,
+} from "../../../storage/snapshot/database-stream.ts";
+import { encodeSnapFile, snapFileName } from "../../../storage/snapshot/snap-file.ts";
+import type { ShortLog } from "../../../storage/wal/log-tail.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
+import { writeDurableFile } from "../../../storage/disk/durable-file.ts";
 import { scanRows } from "../restore/read-stopped-member.ts";
 import { stagedPaths } from "./staged-files.ts";
 

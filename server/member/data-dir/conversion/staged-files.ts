@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { conversionMarkerPath, hasConversionMarker } from "../safeguards/etcd-guard.ts";
 

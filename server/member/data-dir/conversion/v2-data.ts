@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import { operationOf } from "../../apply/operation.ts";
-import { hasV2Content } from "../../cluster/v2-store.ts";
-import { requestOfEntry } from "../../proto/entry-request.ts";
-import type { Entry } from "../../proto/raft-message.ts";
-import { snapFileName } from "../../snapshot/snap-file.ts";
-import { readWal } from "../../wal/wal-contents.ts";
+import { operationOf } from "../../../state/apply/operation.ts";
+import { hasV2Content } from "../../../state/cluster/v2-store.ts";
+import { requestOfEntry } from "../../../lib/proto/entry-request.ts";
+import type { Entry } from "../../../lib/proto/raft-message.ts";
+import { snapFileName } from "../../../storage/snapshot/snap-file.ts";
+import { readWal } from "../../../storage/wal/wal-contents.ts";
 import type { WalMarker, WalSurvey } from "../wal-survey.ts";
 import { cannotConvert } from "./etcd-data-error.ts";
 import { readSnapFile, type EtcdFiles } from "./read-snap-file.ts";

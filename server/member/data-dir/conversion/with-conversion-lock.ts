@@ -1,4 +1,4 @@
-import type { Disk } from "../../ports/disk.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import { lockDataDir, removeLock, type LockFolder } from "../data-dir-lock.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { hasLogIdentity } from "../safeguards/identity-marker.ts";

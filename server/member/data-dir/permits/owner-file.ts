@@ -1,4 +1,4 @@
-import { hexId } from "../../base/ids.ts";
+import { hexId } from "../../../lib/base/ids.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
 import { parseIdField, permitFromJson, permitJson, type Permit } from "./permit.ts";
 

@@ -1,4 +1,4 @@
-import { hexId, type ClusterId, type NodeId } from "../../base/ids.ts";
+import { hexId, type ClusterId, type NodeId } from "../../../lib/base/ids.ts";
 import type { InitialMember } from "../bootstrap/bootstrap.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { hexId } from "../../base/ids.ts";
+import { hexId } from "../../../lib/base/ids.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
 import type { OwnerFile, StartedOwner } from "./owner-file.ts";
 import { isSamePermit, type AdoptPermit, type Permit } from "./permit.ts";

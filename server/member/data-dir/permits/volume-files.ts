@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
-import { walExists } from "../../wal/wal.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import { walExists } from "../../../storage/wal/wal.ts";
 import { dataFolder, restoringFolder, type DataFolder } from "../data-folder.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../storage/disk/durable-file.ts";
 import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "./owner-file.ts";
 import { newDataFolder } from "../restore/replacement.ts";
 import { parseRestoredMarker, type RestoredMarker } from "../restore/restored-marker.ts";

@@ -1,4 +1,4 @@
-import { hexId } from "../../base/ids.ts";
+import { hexId } from "../../../lib/base/ids.ts";
 import type { GrantedOwner, OwnerFile, StartedOwner } from "./owner-file.ts";
 import type { RestoredMarker } from "../restore/restored-marker.ts";
 

@@ -1,8 +1,8 @@
-import { bucketKey, META } from "../../backend/buckets.ts";
-import { encodeRevision } from "../../backend/revision.ts";
-import { hexId } from "../../base/ids.ts";
-import { memberJson } from "../../cluster/member-json.ts";
-import type { ConfState, SnapshotMetadata } from "../../proto/raft-message.ts";
+import { bucketKey, META } from "../../../storage/backend/buckets.ts";
+import { encodeRevision } from "../../../storage/backend/revision.ts";
+import { hexId } from "../../../lib/base/ids.ts";
+import { memberJson } from "../../../state/cluster/member-json.ts";
+import type { ConfState, SnapshotMetadata } from "../../../lib/proto/raft-message.ts";
 import type { BootstrapState } from "../bootstrap/bootstrap.ts";
 import { positionRows, type AddedRow } from "../store/import-database.ts";
 

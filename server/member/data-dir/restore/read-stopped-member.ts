@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
-import type { Store, StoreScan } from "../../backend/store.ts";
+import { ALL_BUCKETS, BUCKETS, splitBucketKey } from "../../../storage/backend/buckets.ts";
+import type { Store, StoreScan } from "../../../storage/backend/store.ts";
 import { checkDataFolder } from "../prepare-data-folder.ts";
 import { findStoppedMember, openStoppedMember, type StoppedMember } from "../stopped-member/stopped-member.ts";
-import type { Disk } from "../../ports/disk.ts";
-import { databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import { databaseChunks, layOutDatabase, type RowBatches } from "../../../storage/snapshot/database-stream.ts";
 import type { DataFolder } from "../data-folder.ts";
 
 /** The number of bytes to read or write at a time. */

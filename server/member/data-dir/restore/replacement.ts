@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../storage/disk/durable-file.ts";
 
 /**
  * The folders that an in-place restore uses to replace a member's data. The new data is built in `fresh`, beside the

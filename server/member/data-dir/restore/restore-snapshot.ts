@@ -1,22 +1,22 @@
 import { basename, dirname, join, resolve } from "node:path";
-import { messageOf } from "../../base/message-of.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import type { Random } from "../../base/prng.ts";
-import { runToCompletion } from "../../base/slices.ts";
-import { StateMachine } from "../../apply/state-machine.ts";
-import { decodeRevision } from "../../backend/revision.ts";
-import type { Disk, DiskFile } from "../../ports/disk.ts";
-import { fileMethods } from "../../ports/file-methods.ts";
-import { BboltReader } from "../../snapshot/bbolt-reader.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { equalBytes } from "../../../lib/base/bytes.ts";
+import type { Random } from "../../../lib/base/prng.ts";
+import { runToCompletion } from "../../../lib/base/slices.ts";
+import { StateMachine } from "../../../state/apply/state-machine.ts";
+import { decodeRevision } from "../../../storage/backend/revision.ts";
+import type { Disk, DiskFile } from "../../../lib/ports/disk.ts";
+import { fileMethods } from "../../../lib/ports/file-methods.ts";
+import { BboltReader } from "../../../storage/snapshot/bbolt-reader.ts";
 import {
   hasTrailer,
   readDatabase,
   trailerHashes,
   type HashPrefix,
   type SnapshotRow,
-} from "../../snapshot/snapshot-file.ts";
-import { SnapshotError } from "../../snapshot/snapshot-error.ts";
-import { Wal } from "../../wal/wal.ts";
+} from "../../../storage/snapshot/snapshot-file.ts";
+import { SnapshotError } from "../../../storage/snapshot/snapshot-error.ts";
+import { Wal } from "../../../storage/wal/wal.ts";
 import { newClusterIdentity, type BootstrapState, type InitialCluster } from "../bootstrap/bootstrap.ts";
 import { dataRelease } from "../conversion/data-release.ts";
 import { writeKeptCompatibility } from "../conversion/kept-compatibility.ts";
@@ -27,7 +27,7 @@ import { isMembershipBucket, OriginHasher, type DataOrigin } from "../safeguards
 import { importDatabase } from "../store/import-database.ts";
 import { ImportLoader } from "../store/import-loader.ts";
 import { saveFirstIndex } from "../store/index-pages.ts";
-import { MIN_RECORDS_TO_SAVE_INDEX } from "../store/saved-index.ts";
+import { MIN_RECORDS_TO_SAVE_INDEX } from "../../../storage/backend/saved-index.ts";
 import {
   newLogIdentity,
   readLogIdentity,

@@ -1,12 +1,12 @@
-import { ALL_BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
-import { readAhead } from "../../backend/read-ahead.ts";
-import { storeMethods } from "../../backend/store-methods.ts";
-import type { Store, StoreOperation, StoreRow } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import { byteString, type ByteString } from "../../base/byte-string.ts";
-import { compareBytes } from "../../base/bytes.ts";
+import { ALL_BUCKETS, splitBucketKey } from "../../../storage/backend/buckets.ts";
+import { readAhead } from "../../../storage/backend/read-ahead.ts";
+import { storeMethods } from "../../../storage/backend/store-methods.ts";
+import type { Store, StoreOperation, StoreRow } from "../../../storage/backend/store.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { byteString, type ByteString } from "../../../lib/base/byte-string.ts";
+import { compareBytes } from "../../../lib/base/bytes.ts";
 import { findStoppedMember, openStoppedMember } from "../stopped-member/stopped-member.ts";
-import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { RestoreError, restoreRows, type RestoreTarget } from "./restore-snapshot.ts";
 

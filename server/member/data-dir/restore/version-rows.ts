@@ -1,9 +1,9 @@
-import { COMPATIBILITIES } from "../../base/compatibility.ts";
-import { formatStoredVersion } from "../../base/minor-version.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import { CLUSTER, META } from "../../backend/buckets.ts";
-import { UNDECIDED_CLUSTER_VERSION } from "../../cluster/storage-version.ts";
-import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import { COMPATIBILITIES } from "../../../lib/base/compatibility.ts";
+import { formatStoredVersion } from "../../../lib/base/minor-version.ts";
+import { equalBytes } from "../../../lib/base/bytes.ts";
+import { CLUSTER, META } from "../../../storage/backend/buckets.ts";
+import { UNDECIDED_CLUSTER_VERSION } from "../../../state/cluster/storage-version.ts";
+import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
 
 /** The etcd versions after 3.6 whose stored data has the same format as that of 3.6, apart from the version number. */
 const COMPATIBLE_VERSIONS: ReadonlySet<string> = new Set(["3.7.0"]);

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
-import { META } from "../../backend/buckets.ts";
-import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import { META } from "../../../storage/backend/buckets.ts";
+import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
 
 /**
  * Identifies the data that a member's log began with: a hash of the restored snapshot, or `EMPTY_ORIGIN`. All new

@@ -1,5 +1,5 @@
-import { hexId, type Index, type Term } from "../../base/ids.ts";
-import { DAMAGE_ADVICE, SINGLE_MEMBER_ADVICE, WAL_DAMAGE_ADVICE } from "../../ports/disk-error.ts";
+import { hexId, type Index, type Term } from "../../../lib/base/ids.ts";
+import { DAMAGE_ADVICE, SINGLE_MEMBER_ADVICE, WAL_DAMAGE_ADVICE } from "../../../lib/ports/disk-error.ts";
 import { separateWalFolder, type LogIdentity, type StoreIdentity } from "./identity-marker.ts";
 import { isSameMember } from "../permits/permitted-member.ts";
 import type { WalMarker, WalSurvey } from "../wal-survey.ts";

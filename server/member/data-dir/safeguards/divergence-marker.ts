@@ -1,10 +1,10 @@
 import { join } from "node:path";
-import type { Index } from "../../base/ids.ts";
-import { messageOf } from "../../base/message-of.ts";
-import type { Disk } from "../../ports/disk.ts";
-import type { Divergence } from "../../ports/log.ts";
+import type { Index } from "../../../lib/base/ids.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import type { Divergence } from "../../../lib/ports/log.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
+import { writeDurableFile } from "../../../storage/disk/durable-file.ts";
 import type { RecoverOptions } from "../recovered.ts";
 
 const FORMAT_VERSION = 1;

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import { DiskError } from "../../../lib/ports/disk-error.ts";
+import { writeDurableFile } from "../../../storage/disk/durable-file.ts";
 
 /**
  * Keeps etcd out of a Kvorum data directory. etcd can read Kvorum's WAL but not its store, so it would create an empty

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { hexId, NO_NODE, type ClusterId } from "../../base/ids.ts";
-import type { PeerAddress } from "../../ports/network.ts";
-import type { EntryId } from "../../raft/log.ts";
+import { hexId, NO_NODE, type ClusterId } from "../../../lib/base/ids.ts";
+import type { PeerAddress } from "../../../lib/ports/network.ts";
+import type { EntryId } from "../../../consensus/raft/log.ts";
 import { BootstrapError } from "../bootstrap/bootstrap.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
+import { writeDurableFile } from "../../../storage/disk/durable-file.ts";
 import { readableMembers } from "./readable-members.ts";
 import type { RecoverOptions } from "../recovered.ts";
 

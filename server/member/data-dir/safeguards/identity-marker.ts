@@ -1,11 +1,11 @@
 import { basename, dirname, join } from "node:path";
-import { hexId, type Index } from "../../base/ids.ts";
-import type { Random } from "../../base/prng.ts";
-import type { Disk } from "../../ports/disk.ts";
+import { hexId, type Index } from "../../../lib/base/ids.ts";
+import type { Random } from "../../../lib/base/prng.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import type { MemberIdentity } from "../bootstrap/bootstrap.ts";
 import { damagedFolderError, NewerFormatError } from "../data-folder-error.ts";
 import type { DataOrigin } from "./data-origin.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
+import { readSmallFile, writeDurableFile } from "../../../storage/disk/durable-file.ts";
 import { parseIdField } from "../permits/permit.ts";
 
 /** The marker file that ties a store to its WAL. Both folders have one. etcd's tools and LevelDB ignore it. */

@@ -1,8 +1,8 @@
 import { basename, join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
-import { WireError } from "../../proto/wire-error.ts";
-import { walExists } from "../../wal/wal.ts";
-import { WalError } from "../../wal/wal-error.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import { WireError } from "../../../lib/proto/wire-error.ts";
+import { walExists } from "../../../storage/wal/wal.ts";
+import { WalError } from "../../../storage/wal/wal-error.ts";
 import { DataFolderError } from "../data-folder-error.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { isPrepared } from "../format-file.ts";

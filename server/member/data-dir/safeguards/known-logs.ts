@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { hexId, type Index, type NodeId } from "../../base/ids.ts";
-import { messageOf } from "../../base/message-of.ts";
-import type { Disk } from "../../ports/disk.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
+import { hexId, type Index, type NodeId } from "../../../lib/base/ids.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { readSmallFile, writeDurableFile } from "../../../storage/disk/durable-file.ts";
 
 /**
  * The file has the form `{"MEMBER_ID": "LOG_ID", …, "first": {"MEMBER_ID": "LOG_ID", …}, "applied": {"MEMBER_ID":

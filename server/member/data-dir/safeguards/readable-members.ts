@@ -1,6 +1,6 @@
-import type { Clock } from "../../ports/clock.ts";
-import type { PeerAddress, PeerCalls } from "../../ports/network.ts";
-import { pause } from "../../ports/pause.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { PeerAddress, PeerCalls } from "../../../lib/ports/network.ts";
+import { pause } from "../../../lib/ports/pause.ts";
 
 /** The delay between attempts. The members may be about to elect a leader. */
 const RETRY_INTERVAL_MS = 500;

@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import { hexId, NO_NODE, type NodeId } from "../../base/ids.ts";
-import { messageOf } from "../../base/message-of.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
-import type { Disk } from "../../ports/disk.ts";
-import type { PastRemoval, RemovalDispute } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { readSmallFile, writeDurableFile } from "../../files/durable-file.ts";
+import { hexId, NO_NODE, type NodeId } from "../../../lib/base/ids.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import type { PastRemoval, RemovalDispute } from "../../../lib/ports/log.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { readSmallFile, writeDurableFile } from "../../../storage/disk/durable-file.ts";
 
 const REMOVED_FILE = "removed.json";
 /**

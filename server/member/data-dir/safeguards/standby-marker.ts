@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import type { Disk } from "../../ports/disk.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import type { DataFolder } from "../data-folder.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
+import { writeDurableFile } from "../../../storage/disk/durable-file.ts";
 
 /**
  * Records in the empty file `member/had-standby` that the cluster has had a standby. Its log may then hold entries that

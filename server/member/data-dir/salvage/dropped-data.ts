@@ -1,8 +1,8 @@
-import type { RevisionKey } from "../../backend/revision.ts";
-import type { ByteString } from "../../base/byte-string.ts";
-import type { Revision } from "../../base/ids.ts";
-import { LargeMap } from "../../base/large-map.ts";
-import type { KeyHistory } from "../../mvcc/key-history.ts";
+import type { RevisionKey } from "../../../storage/backend/revision.ts";
+import type { ByteString } from "../../../lib/base/byte-string.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { LargeMap } from "../../../lib/base/large-map.ts";
+import type { KeyHistory } from "../../../state/mvcc/key-history.ts";
 import type { LostRecord } from "./lost-record.ts";
 import type { Survivors } from "./load-survivors.ts";
 

@@ -1,8 +1,8 @@
-import type { Index, Term } from "../../base/ids.ts";
-import type { Disk } from "../../ports/disk.ts";
-import type { Entry } from "../../proto/raft-message.ts";
-import { readLogTail } from "../../wal/log-tail.ts";
-import { WalError } from "../../wal/wal-error.ts";
+import type { Index, Term } from "../../../lib/base/ids.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
+import type { Entry } from "../../../lib/proto/raft-message.ts";
+import { readLogTail } from "../../../storage/wal/log-tail.ts";
+import { WalError } from "../../../storage/wal/wal-error.ts";
 
 /** The last entry that a store has applied. */
 export interface StorePosition {

@@ -1,18 +1,25 @@
-import type { RecoveredState } from "../../apply/state-loader.ts";
-import { StateMachine } from "../../apply/state-machine.ts";
-import { ALL_BUCKETS, bucketKey, bucketRange, KEY_PREFIX, META, type Bucket } from "../../backend/buckets.ts";
-import { overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
-import { forEachRow } from "../../backend/read-ahead.ts";
-import { decodeRevision, encodeRevision, REVISION_BYTES, rowKey } from "../../backend/revision.ts";
-import type { RowStore } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import { compareBytes } from "../../base/bytes.ts";
-import type { Revision } from "../../base/ids.ts";
-import { runToCompletion } from "../../base/slices.ts";
+import type { RecoveredState } from "../../../state/apply/state-loader.ts";
+import { StateMachine } from "../../../state/apply/state-machine.ts";
+import {
+  ALL_BUCKETS,
+  bucketKey,
+  bucketRange,
+  KEY_PREFIX,
+  META,
+  type Bucket,
+} from "../../../storage/backend/buckets.ts";
+import { overlaps, type DamagedRows, type KeyBounds } from "../../../storage/backend/damaged-rows.ts";
+import { forEachRow } from "../../../storage/backend/read-ahead.ts";
+import { decodeRevision, encodeRevision, REVISION_BYTES, rowKey } from "../../../storage/backend/revision.ts";
+import type { RowStore } from "../../../storage/backend/store.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { compareBytes } from "../../../lib/base/bytes.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { runToCompletion } from "../../../lib/base/slices.ts";
 import { MACHINE_OPTIONS } from "../stopped-member/entry-applier.ts";
-import { readIndexPage } from "../../mvcc/index-page.ts";
-import { discardUnfinishedRevision } from "../store/discard-unfinished-revision.ts";
-import { pageRange, readSavedIndexHeader } from "../store/saved-index.ts";
+import { readIndexPage } from "../../../state/mvcc/index-page.ts";
+import { discardUnfinishedRevision } from "../../../storage/backend/discard-unfinished-revision.ts";
+import { pageRange, readSavedIndexHeader } from "../../../storage/backend/saved-index.ts";
 import { LostRecordReader, type LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";
 import { survivingRows, type SalvageSource } from "./salvage-source.ts";

@@ -1,12 +1,12 @@
-import type { SurvivingRow } from "../../backend/damaged-rows.ts";
-import { decodeRevision } from "../../backend/revision.ts";
-import { must } from "../../base/assert.ts";
-import { byteString, type ByteString } from "../../base/byte-string.ts";
-import { correctFlippedBit } from "../../base/flipped-bit.ts";
-import type { Revision } from "../../base/ids.ts";
-import { LargeMap } from "../../base/large-map.ts";
-import { decodeRecordHeader } from "../../mvcc/record-codec.ts";
-import type { HistoryIndex } from "../../mvcc/key-history.ts";
+import type { SurvivingRow } from "../../../storage/backend/damaged-rows.ts";
+import { decodeRevision } from "../../../storage/backend/revision.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { byteString, type ByteString } from "../../../lib/base/byte-string.ts";
+import { correctFlippedBit } from "../../../lib/base/flipped-bit.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { LargeMap } from "../../../lib/base/large-map.ts";
+import { decodeRecordHeader } from "../../../state/mvcc/record-codec.ts";
+import type { HistoryIndex } from "../../../state/mvcc/key-history.ts";
 
 /** A record that cannot be read. */
 export interface LostRecord {

@@ -1,19 +1,19 @@
-import { EntryFailure } from "../../apply/entry-failure.ts";
-import { operationOf, type Operation } from "../../apply/operation.ts";
-import type { RowStore } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import { LargeMap } from "../../base/large-map.ts";
+import { EntryFailure } from "../../../state/apply/entry-failure.ts";
+import { operationOf, type Operation } from "../../../state/apply/operation.ts";
+import type { RowStore } from "../../../storage/backend/store.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { LargeMap } from "../../../lib/base/large-map.ts";
 import { EntryApplier, type EntryApplierOptions } from "../stopped-member/entry-applier.ts";
-import { isWithin } from "../../mvcc/key-range.ts";
-import { requestOfEntry } from "../../proto/entry-request.ts";
-import type { Entry } from "../../proto/raft-message.ts";
-import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
+import { isWithin } from "../../../state/mvcc/key-range.ts";
+import { requestOfEntry } from "../../../lib/proto/entry-request.ts";
+import type { Entry } from "../../../lib/proto/raft-message.ts";
+import type { InternalRaftRequest } from "../../../lib/proto/gen/raft_internal_pb.js";
 import type { Survivors } from "./load-survivors.ts";
 import type { LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";
 import type { SalvageSource } from "./salvage-source.ts";
 import { touchedKeys } from "./touched-keys.ts";
-import { confChangeOfEntry } from "../../raft/conf-change.ts";
+import { confChangeOfEntry } from "../../../consensus/raft/conf-change.ts";
 
 /** Ends an entry that needs a damaged record. */
 class DamagedRecordError extends Error {}

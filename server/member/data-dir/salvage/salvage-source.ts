@@ -1,7 +1,7 @@
-import type { CopiedRows, SurvivingRow } from "../../backend/damaged-rows.ts";
-import { readAhead } from "../../backend/read-ahead.ts";
-import type { RowStore, StoreRange, StoreRow } from "../../backend/store.ts";
-import { decodePointer, isPointerRow } from "../../backend/value-pointer.ts";
+import type { CopiedRows, SurvivingRow } from "../../../storage/backend/damaged-rows.ts";
+import { readAhead } from "../../../storage/backend/read-ahead.ts";
+import type { RowStore, StoreRange, StoreRow } from "../../../storage/backend/store.ts";
+import { decodePointer, isPointerRow } from "../../../storage/backend/value-pointer.ts";
 
 /** The bytes of rows, and of the records that they point to, that are read at a time. */
 const READ_BYTES = 1024 * 1024;

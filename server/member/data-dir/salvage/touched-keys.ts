@@ -1,6 +1,6 @@
-import type { Operation } from "../../apply/operation.ts";
-import { keyRange, type KeyRange } from "../../mvcc/key-range.ts";
-import type { DeleteRangeRequest, PutRequest, TxnRequest } from "../../proto/gen/rpc_pb.js";
+import type { Operation } from "../../../state/apply/operation.ts";
+import { keyRange, type KeyRange } from "../../../state/mvcc/key-range.ts";
+import type { DeleteRangeRequest, PutRequest, TxnRequest } from "../../../lib/proto/gen/rpc_pb.js";
 
 /** The keys that decide an entry's effect, and the keys that it may change, whichever branches it takes. */
 export interface TouchedKeys {

@@ -1,11 +1,11 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import { rowKey, type RevisionKey } from "../../backend/revision.ts";
-import type { RowStore } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import { runToCompletion } from "../../base/slices.ts";
-import { hasRequest } from "../../proto/entry-request.ts";
-import { decodeEntryRequest } from "../../proto/nested-requests.ts";
-import type { ConfState, Entry } from "../../proto/raft-message.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import { rowKey, type RevisionKey } from "../../../storage/backend/revision.ts";
+import type { RowStore } from "../../../storage/backend/store.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { runToCompletion } from "../../../lib/base/slices.ts";
+import { hasRequest } from "../../../lib/proto/entry-request.ts";
+import { decodeEntryRequest } from "../../../lib/proto/nested-requests.ts";
+import type { ConfState, Entry } from "../../../lib/proto/raft-message.ts";
 
 const FLUSH_BYTES = 1024 * 1024;
 

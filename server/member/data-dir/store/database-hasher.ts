@@ -1,13 +1,13 @@
-import { META } from "../../backend/buckets.ts";
-import type { RevisionKey } from "../../backend/revision.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Revision } from "../../base/ids.ts";
-import { HashKv, KeepSet, type HashKvResult } from "../../mvcc/hash.ts";
-import type { DiskFile } from "../../ports/disk.ts";
-import type { BboltReader } from "../../snapshot/bbolt-reader.ts";
-import { ChangedKeys } from "../../snapshot/changed-keys.ts";
-import { parseRevisionKey, userKey } from "../../snapshot/snapshot-file.ts";
+import { META } from "../../../storage/backend/buckets.ts";
+import type { RevisionKey } from "../../../storage/backend/revision.ts";
+import { equalBytes } from "../../../lib/base/bytes.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { HashKv, KeepSet, type HashKvResult } from "../../../state/mvcc/hash.ts";
+import type { DiskFile } from "../../../lib/ports/disk.ts";
+import type { BboltReader } from "../../../storage/snapshot/bbolt-reader.ts";
+import { ChangedKeys } from "../../../storage/snapshot/changed-keys.ts";
+import { parseRevisionKey, userKey } from "../../../storage/snapshot/snapshot-file.ts";
 
 /** The revisions of the last scheduled compaction and of the last finished one. Each is -1 if there has been none. */
 interface Compactions {

@@ -6,14 +6,14 @@ import {
   PRIVATE_BUCKET,
   PRIVATE_ROWS,
   type Bucket,
-} from "../../backend/buckets.ts";
-import { confStateJson } from "../../backend/conf-state-json.ts";
-import type { Store, StoreOperation } from "../../backend/store.ts";
-import { uint64Bytes } from "../../backend/uint64.ts";
-import { Slab } from "../../base/slab.ts";
-import { formatTermHistory, type TermHistory } from "../../base/term-history.ts";
-import type { SnapshotMetadata } from "../../proto/raft-message.ts";
-import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+} from "../../../storage/backend/buckets.ts";
+import { confStateJson } from "../../../storage/backend/conf-state-json.ts";
+import type { Store, StoreOperation } from "../../../storage/backend/store.ts";
+import { uint64Bytes } from "../../../storage/backend/uint64.ts";
+import { Slab } from "../../../lib/base/slab.ts";
+import { formatTermHistory, type TermHistory } from "../../../lib/base/term-history.ts";
+import type { SnapshotMetadata } from "../../../lib/proto/raft-message.ts";
+import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
 import type { ImportLoader } from "./import-loader.ts";
 
 /** The size at which a batch of rows is written to the store. A batch may exceed it. */

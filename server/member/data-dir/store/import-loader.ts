@@ -1,7 +1,7 @@
-import type { RecoveredState, StateLoader } from "../../apply/state-loader.ts";
-import type { StateMachine } from "../../apply/state-machine.ts";
-import { KEY_PREFIX } from "../../backend/buckets.ts";
-import type { Slices } from "../../base/slices.ts";
+import type { RecoveredState, StateLoader } from "../../../state/apply/state-loader.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import { KEY_PREFIX } from "../../../storage/backend/buckets.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
 
 /** An import has no saved index, so it holds no versions that a finished compaction has deleted. */
 const NO_COMPACTION = -1;

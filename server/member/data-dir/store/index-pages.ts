@@ -1,12 +1,12 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import type { Store } from "../../backend/store.ts";
-import type { Revision } from "../../base/ids.ts";
-import { keyUnits } from "../../base/pace.ts";
-import { IndexPageWriter } from "../../mvcc/index-page.ts";
-import type { KeyIndex } from "../../mvcc/key-index.ts";
-import type { KeyRange } from "../../mvcc/key-range.ts";
-import type { TreeIndex } from "../../mvcc/tree-index.ts";
-import { pageKey, savedIndexHeaderRow, type SavedIndexHeader } from "./saved-index.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import type { Store } from "../../../storage/backend/store.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { keyUnits } from "../../../lib/base/pace.ts";
+import { IndexPageWriter } from "../../../state/mvcc/index-page.ts";
+import type { KeyIndex } from "../../../state/mvcc/key-index.ts";
+import type { KeyRange } from "../../../state/mvcc/key-range.ts";
+import type { TreeIndex } from "../../../state/mvcc/tree-index.ts";
+import { pageKey, savedIndexHeaderRow, type SavedIndexHeader } from "../../../storage/backend/saved-index.ts";
 
 /** The number of keys written to pages in one event-loop iteration. */
 const SLICE_KEYS = 1000;

@@ -1,13 +1,13 @@
-import type { Store, StoreRow } from "../../backend/store.ts";
-import type { RecoveredState } from "../../apply/state-loader.ts";
-import type { StateMachine } from "../../apply/state-machine.ts";
-import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../backend/buckets.ts";
-import { decodeRevision, firstRowKey } from "../../backend/revision.ts";
-import { must } from "../../base/assert.ts";
-import { runToCompletion, type Slices } from "../../base/slices.ts";
-import { forEachRow } from "../../backend/read-ahead.ts";
-import { discardUnfinishedRevision } from "./discard-unfinished-revision.ts";
-import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "./saved-index.ts";
+import type { Store, StoreRow } from "../../../storage/backend/store.ts";
+import type { RecoveredState } from "../../../state/apply/state-loader.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import { ALL_BUCKETS, bucketKey, bucketRange, META } from "../../../storage/backend/buckets.ts";
+import { decodeRevision, firstRowKey } from "../../../storage/backend/revision.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { runToCompletion, type Slices } from "../../../lib/base/slices.ts";
+import { forEachRow } from "../../../storage/backend/read-ahead.ts";
+import { discardUnfinishedRevision } from "../../../storage/backend/discard-unfinished-revision.ts";
+import { PRIVATE_ROWS, pageRange, usableSavedIndex } from "../../../storage/backend/saved-index.ts";
 
 export interface LoadOptions {
   /** A member that is already running spreads the last step over several event-loop iterations. */

@@ -1,6 +1,6 @@
 import { basename, dirname, join } from "node:path";
-import type { Index } from "../../base/ids.ts";
-import type { Disk } from "../../ports/disk.ts";
+import type { Index } from "../../../lib/base/ids.ts";
+import type { Disk } from "../../../lib/ports/disk.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { isFile } from "../safeguards/etcd-guard.ts";
 

@@ -1,5 +1,5 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 
 /** The maximum number of names that the warning lists. The limit applies to users and to roles separately. */
 const MAX_NAMES = 20;

@@ -1,9 +1,9 @@
-import { DomainError } from "../../base/domain-error.ts";
-import { hexId, type Index, type NodeId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { EntryOutcome, PeerCalls } from "../../ports/network.ts";
-import { pause } from "../../ports/pause.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { hexId, type Index, type NodeId } from "../../../lib/base/ids.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import type { EntryOutcome, PeerCalls } from "../../../lib/ports/network.ts";
+import { pause } from "../../../lib/ports/pause.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 

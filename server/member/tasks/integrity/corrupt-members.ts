@@ -1,4 +1,4 @@
-import { NO_NODE, type NodeId } from "../../base/ids.ts";
+import { NO_NODE, type NodeId } from "../../../lib/base/ids.ts";
 
 /** One member's hash of a range of revisions. The hashes that are compared all cover the same range. */
 export interface MemberHash {

@@ -1,4 +1,4 @@
-import { ExplainedError } from "../../base/explained-error.ts";
+import { ExplainedError } from "../../../lib/base/explained-error.ts";
 
 /**
  * The fatal error of a member that was initialized from different data than the rest of its cluster. The member must

@@ -1,20 +1,20 @@
-import { BUCKETS, bucketRange, splitBucketKey } from "../../backend/buckets.ts";
-import { retryAbortedScan } from "../../backend/scan-aborted-error.ts";
-import type { StoreScan } from "../../backend/store.ts";
-import { decodePointer, isPointerRow } from "../../backend/value-pointer.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { Revision } from "../../base/ids.ts";
-import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../mvcc/hash.ts";
-import { unlessUnreadable } from "../../ports/damage-error.ts";
-import { recordRange } from "../../backend/revision.ts";
+import { BUCKETS, bucketRange, splitBucketKey } from "../../../storage/backend/buckets.ts";
+import { retryAbortedScan } from "../../../storage/backend/scan-aborted-error.ts";
+import type { StoreScan } from "../../../storage/backend/store.ts";
+import { decodePointer, isPointerRow } from "../../../storage/backend/value-pointer.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../../state/mvcc/hash.ts";
+import { unlessUnreadable } from "../../../lib/ports/damage-error.ts";
+import { recordRange } from "../../../storage/backend/revision.ts";
 import { NodeStats } from "../node-stats.ts";
-import type { Pins } from "../../base/pins.ts";
+import type { Pins } from "../../../lib/base/pins.ts";
 import { INTERNAL_CONTEXT, type RequestContext } from "../proposals.ts";
-import { readAhead } from "../../backend/read-ahead.ts";
+import { readAhead } from "../../../storage/backend/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
-import type { BackgroundPace } from "../../scheduling/background-pace.ts";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import type { BackgroundPace } from "../../../lib/scheduling/background-pace.ts";
+import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 
 /** The bytes hashed in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;

@@ -1,4 +1,4 @@
-import { ExplainedError } from "../../base/explained-error.ts";
+import { ExplainedError } from "../../../lib/base/explained-error.ts";
 
 /**
  * The fatal error of a member that lost its disk and bootstrapped its cluster a second time, while the original cluster

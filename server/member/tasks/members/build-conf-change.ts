@@ -1,7 +1,7 @@
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { NodeId } from "../../base/ids.ts";
-import { decodeUtf8 } from "../../base/utf8-text.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
+import { decodeUtf8 } from "../../../lib/base/utf8-text.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import {
   ConfChangeTransition,
@@ -9,7 +9,7 @@ import {
   type ConfChange,
   type ConfChangeSingle,
   type ConfChangeV2,
-} from "../../proto/raft-message.ts";
+} from "../../../lib/proto/raft-message.ts";
 import type { PeerVersions } from "./peer-versions.ts";
 import { hasStartedQuorum, votersOf } from "./reconfig-check.ts";
 

@@ -1,9 +1,9 @@
-import type { ConfOutcome } from "../../apply/outcome.ts";
-import { DomainError, type Fault } from "../../base/domain-error.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Log } from "../../ports/log.ts";
-import { pause } from "../../ports/pause.ts";
-import type { ConfChange, ConfChangeV2 } from "../../proto/raft-message.ts";
+import type { ConfOutcome } from "../../../state/apply/outcome.ts";
+import { DomainError, type Fault } from "../../../lib/base/domain-error.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { Log } from "../../../lib/ports/log.ts";
+import { pause } from "../../../lib/ports/pause.ts";
+import type { ConfChange, ConfChangeV2 } from "../../../lib/proto/raft-message.ts";
 import type { RequestContext } from "../proposals.ts";
 import { buildConfChange, changeId, type BuildConfChangeOptions, type MembershipChange } from "./build-conf-change.ts";
 import { hasStartedQuorum, votersOf } from "./reconfig-check.ts";

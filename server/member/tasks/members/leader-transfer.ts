@@ -1,9 +1,9 @@
-import { DomainError } from "../../base/domain-error.ts";
-import { NO_NODE, type Index, type NodeId } from "../../base/ids.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Log } from "../../ports/log.ts";
-import { pause } from "../../ports/pause.ts";
-import type { Leadership } from "../../consensus/leadership.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { NO_NODE, type Index, type NodeId } from "../../../lib/base/ids.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { Log } from "../../../lib/ports/log.ts";
+import { pause } from "../../../lib/ports/pause.ts";
+import type { Leadership } from "../../../consensus/driver/leadership.ts";
 
 /** How often a follower checks whether the leader has transferred leadership. */
 const POLL_MS = 20;

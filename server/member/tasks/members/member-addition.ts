@@ -1,9 +1,9 @@
-import { memberJson } from "../../cluster/member-json.ts";
-import type { Member } from "../../cluster/member.ts";
+import { memberJson } from "../../../state/cluster/member-json.ts";
+import type { Member } from "../../../state/cluster/member.ts";
 import { memberId } from "../../data-dir/bootstrap/member-id.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { SHARED_URL_FIELD } from "../../proto/kvorum-only.ts";
-import { ConfChangeType, type ConfChangeSingle } from "../../proto/raft-message.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { SHARED_URL_FIELD } from "../../../lib/proto/kvorum-only.ts";
+import { ConfChangeType, type ConfChangeSingle } from "../../../lib/proto/raft-message.ts";
 
 /** A new member, and the parts of the change that adds it. */
 export interface MemberAddition {

@@ -1,9 +1,9 @@
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { NodeId } from "../../base/ids.ts";
-import { memberJson, promoteJson } from "../../cluster/member-json.ts";
-import type { Member } from "../../cluster/member.ts";
-import { ConfChangeType } from "../../proto/raft-message.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
+import { memberJson, promoteJson } from "../../../state/cluster/member-json.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import { ConfChangeType } from "../../../lib/proto/raft-message.ts";
 import type { RequestContext } from "../proposals.ts";
 import { SWAP_ADVICE } from "./build-conf-change.ts";
 import type { ConfChangeQueue } from "./conf-change-queue.ts";

@@ -1,9 +1,9 @@
-import { hexId, NO_NODE, type ClusterId, type NodeId } from "../../base/ids.ts";
-import type { Member } from "../../cluster/member.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { hexId, NO_NODE, type ClusterId, type NodeId } from "../../../lib/base/ids.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import type { Command } from "../command.ts";
-import type { Leadership } from "../../consensus/leadership.ts";
+import type { Leadership } from "../../../consensus/driver/leadership.ts";
 
 const POLL_MS = 100;
 /**

@@ -1,10 +1,10 @@
-import { DomainError } from "../../base/domain-error.ts";
-import { NO_NODE, type NodeId } from "../../base/ids.ts";
-import type { Member } from "../../cluster/member.ts";
-import { standbyRefusal } from "../../cluster/switchover.ts";
-import type { Leadership } from "../../consensus/leadership.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { NO_NODE, type NodeId } from "../../../lib/base/ids.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import { standbyRefusal } from "../../../state/cluster/switchover.ts";
+import type { Leadership } from "../../../consensus/driver/leadership.ts";
 import { NodeStats } from "../node-stats.ts";
-import { pause } from "../../ports/pause.ts";
+import { pause } from "../../../lib/ports/pause.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { MemberChanges } from "./member-changes.ts";
 import { StandbyChanges, type StandbyChangesOptions } from "./standby-changes.ts";

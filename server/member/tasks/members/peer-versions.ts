@@ -1,7 +1,7 @@
-import type { NodeId } from "../../base/ids.ts";
-import type { Member } from "../../cluster/member.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
+import type { Member } from "../../../state/cluster/member.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import type { PeerCalls, PeerVersion } from "../../ports/network.ts";
+import type { PeerCalls, PeerVersion } from "../../../lib/ports/network.ts";
 
 const PEER_TIMEOUT_MS = 1000;
 

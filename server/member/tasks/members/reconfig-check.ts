@@ -1,11 +1,11 @@
-import { DomainError } from "../../base/domain-error.ts";
-import type { NodeId } from "../../base/ids.ts";
-import type { Member } from "../../cluster/member.ts";
-import type { Leadership } from "../../consensus/leadership.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import type { Leadership } from "../../../consensus/driver/leadership.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { ClusterProgress, Log } from "../../ports/log.ts";
-import { pause } from "../../ports/pause.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { ClusterProgress, Log } from "../../../lib/ports/log.ts";
+import { pause } from "../../../lib/ports/pause.ts";
 
 /** A member that was connected for this long counts as healthy (etcd's HealthInterval). */
 const HEALTHY_AFTER_MS = 5000;

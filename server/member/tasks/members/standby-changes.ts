@@ -1,10 +1,10 @@
-import { DomainError } from "../../base/domain-error.ts";
-import { hexId, type NodeId } from "../../base/ids.ts";
-import type { Member } from "../../cluster/member.ts";
-import { checkSwitchover, standbyRefusal, switchoverChanges } from "../../cluster/switchover.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { hexId, type NodeId } from "../../../lib/base/ids.ts";
+import type { Member } from "../../../state/cluster/member.ts";
+import { checkSwitchover, standbyRefusal, switchoverChanges } from "../../../state/cluster/switchover.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { PeerCalls } from "../../ports/network.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { PeerCalls } from "../../../lib/ports/network.ts";
 import { hashesDiffer } from "../integrity/corruption-check.ts";
 import type { RequestContext } from "../proposals.ts";
 import { memberAddition } from "./member-addition.ts";

@@ -1,9 +1,9 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import type { MinorVersion } from "../../base/minor-version.ts";
-import { newerOf, newestVersionIn } from "../../cluster/entry-version.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import type { MinorVersion } from "../../../lib/base/minor-version.ts";
+import { newerOf, newestVersionIn } from "../../../state/cluster/entry-version.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import type { Log } from "../../ports/log.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { Log } from "../../../lib/ports/log.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 
 /** The bytes of the log that are scanned at a time. */
 const PAGE_BYTES = 1024 * 1024;

@@ -1,16 +1,16 @@
-import { ROUGHLY, type Clock, type Timer } from "../../ports/clock.ts";
-import { COMPATIBILITIES, type Compatibility } from "../../base/compatibility.ts";
+import { ROUGHLY, type Clock, type Timer } from "../../../lib/ports/clock.ts";
+import { COMPATIBILITIES, type Compatibility } from "../../../lib/base/compatibility.ts";
 import {
   formatStoredVersion,
   isOlderVersion,
   type MinorVersion,
   parsePeerVersion,
   parseStoredVersion,
-} from "../../base/minor-version.ts";
-import { newerOf } from "../../cluster/entry-version.ts";
-import { UNDECIDED_CLUSTER_VERSION } from "../../cluster/storage-version.ts";
+} from "../../../lib/base/minor-version.ts";
+import { newerOf } from "../../../state/cluster/entry-version.ts";
+import { UNDECIDED_CLUSTER_VERSION } from "../../../state/cluster/storage-version.ts";
 import { LEADER_WORK_CONTEXT, type RequestContext } from "../proposals.ts";
-import type { Leadership } from "../../consensus/leadership.ts";
+import type { Leadership } from "../../../consensus/driver/leadership.ts";
 import type { Command } from "../command.ts";
 import type { PeerVersions } from "./peer-versions.ts";
 import { updateStorageVersion, type StorageVersionOptions } from "./update-storage-version.ts";

@@ -1,9 +1,9 @@
-import { payloadSize } from "../../proto/payload-size.ts";
-import type { Index } from "../../base/ids.ts";
+import { payloadSize } from "../../../lib/proto/payload-size.ts";
+import type { Index } from "../../../lib/base/ids.ts";
 import type { AppliedIndex } from "../applied-index.ts";
-import type { AppliedPosition } from "../../backend/write-buffer.ts";
-import type { Log } from "../../ports/log.ts";
-import type { Entry } from "../../proto/raft-message.ts";
+import type { AppliedPosition } from "../../../storage/backend/write-buffer.ts";
+import type { Log } from "../../../lib/ports/log.ts";
+import type { Entry } from "../../../lib/proto/raft-message.ts";
 
 /**
  * The limit on the size of the log since the last snapshot. A restart reads that part of the log and keeps it in

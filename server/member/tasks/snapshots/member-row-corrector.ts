@@ -1,11 +1,11 @@
-import { isStaleRemoval } from "../../cluster/is-stale-removal.ts";
-import { memberJson, parseMemberContext } from "../../cluster/member-json.ts";
-import type { ConfState } from "../../proto/raft-message.ts";
-import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
-import { META } from "../../backend/buckets.ts";
-import { parseConfState } from "../../backend/conf-state-json.ts";
-import { equalBytes } from "../../base/bytes.ts";
-import type { NodeId } from "../../base/ids.ts";
+import { isStaleRemoval } from "../../../state/cluster/is-stale-removal.ts";
+import { memberJson, parseMemberContext } from "../../../state/cluster/member-json.ts";
+import type { ConfState } from "../../../lib/proto/raft-message.ts";
+import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
+import { META } from "../../../storage/backend/buckets.ts";
+import { parseConfState } from "../../../storage/backend/conf-state-json.ts";
+import { equalBytes } from "../../../lib/base/bytes.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
 
 /**
  * Corrects the members in a snapshot from etcd 3.5, as a conversion does. That release goes by its v2 store, so its

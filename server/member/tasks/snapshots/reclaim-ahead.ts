@@ -1,4 +1,4 @@
-import type { IncomingDatabase } from "../../snapshot/incoming-database.ts";
+import type { IncomingDatabase } from "../../../storage/snapshot/incoming-database.ts";
 
 const MIB = 1024 * 1024;
 /**

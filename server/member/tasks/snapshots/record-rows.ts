@@ -1,14 +1,14 @@
-import { readAhead, type ReadAheadOptions } from "../../backend/read-ahead.ts";
-import { decodeRevision, recordRange, rowKey, type RevisionKey } from "../../backend/revision.ts";
-import type { Store, StoreRow, StoreScan } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import type { Revision } from "../../base/ids.ts";
-import type { Slices } from "../../base/slices.ts";
-import type { KeyRange } from "../../mvcc/key-range.ts";
-import type { KeyVersion } from "../../mvcc/key-version.ts";
-import type { TreeIndex } from "../../mvcc/tree-index.ts";
-import { isUnreadable } from "../../ports/damage-error.ts";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import { readAhead, type ReadAheadOptions } from "../../../storage/backend/read-ahead.ts";
+import { decodeRevision, recordRange, rowKey, type RevisionKey } from "../../../storage/backend/revision.ts";
+import type { Store, StoreRow, StoreScan } from "../../../storage/backend/store.ts";
+import { must } from "../../../lib/base/assert.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
+import type { KeyRange } from "../../../state/mvcc/key-range.ts";
+import type { KeyVersion } from "../../../state/mvcc/key-version.ts";
+import type { TreeIndex } from "../../../state/mvcc/tree-index.ts";
+import { isUnreadable } from "../../../lib/ports/damage-error.ts";
+import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 import { indexedRows } from "../store/indexed-history.ts";
 import type { RecordSource } from "../store/record-source.ts";
 

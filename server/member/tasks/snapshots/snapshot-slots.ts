@@ -1,6 +1,6 @@
-import type { ResponseConsumer } from "../../memory/response-consumer.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { FairQueue, type Origin } from "../../base/fair-queue.ts";
+import type { ResponseConsumer } from "../../../lib/memory/response-consumer.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { FairQueue, type Origin } from "../../../lib/base/fair-queue.ts";
 
 /** The maximum number of snapshots that clients may download at a time. */
 export const MAX_CLIENT_SNAPSHOTS = 4;

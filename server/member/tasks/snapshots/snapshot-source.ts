@@ -1,31 +1,36 @@
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import { formatByteSize } from "../../base/format-byte-size.ts";
-import { goDurationText } from "../../base/go-duration.ts";
-import { ALL_BUCKETS, bucketRange, BUCKETS, splitBucketKey } from "../../backend/buckets.ts";
-import { namedRecords } from "../../backend/damaged-rows.ts";
-import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
-import type { StoreRow, StoreScan } from "../../backend/store.ts";
-import { VALUE_FILE_SUFFIX } from "../../backend/value-pointer.ts";
-import type { AppliedPosition } from "../../backend/write-buffer.ts";
-import { V2Store } from "../../cluster/v2-store.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
-import type { KnownDamage } from "../../ports/known-damage.ts";
-import type { Logger } from "../../ports/logger.ts";
-import type { SnapshotBody } from "../../ports/network.ts";
-import type { DatabaseLayout } from "../../snapshot/bbolt-writer.ts";
-import { databaseBytes, databaseChunks, layOutDatabase, type RowBatches } from "../../snapshot/database-stream.ts";
-import { LayoutOverflowError, reservedLayout } from "../../snapshot/reserved-layout.ts";
-import type { SnapshotRow } from "../../snapshot/snapshot-file.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { formatByteSize } from "../../../lib/base/format-byte-size.ts";
+import { goDurationText } from "../../../lib/base/go-duration.ts";
+import { ALL_BUCKETS, bucketRange, BUCKETS, splitBucketKey } from "../../../storage/backend/buckets.ts";
+import { namedRecords } from "../../../storage/backend/damaged-rows.ts";
+import { ScanAbortedError } from "../../../storage/backend/scan-aborted-error.ts";
+import type { StoreRow, StoreScan } from "../../../storage/backend/store.ts";
+import { VALUE_FILE_SUFFIX } from "../../../storage/backend/value-pointer.ts";
+import type { AppliedPosition } from "../../../storage/backend/write-buffer.ts";
+import { V2Store } from "../../../state/cluster/v2-store.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
+import type { KnownDamage } from "../../../lib/ports/known-damage.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import type { SnapshotBody } from "../../../lib/ports/network.ts";
+import type { DatabaseLayout } from "../../../storage/snapshot/bbolt-writer.ts";
+import {
+  databaseBytes,
+  databaseChunks,
+  layOutDatabase,
+  type RowBatches,
+} from "../../../storage/snapshot/database-stream.ts";
+import { LayoutOverflowError, reservedLayout } from "../../../storage/snapshot/reserved-layout.ts";
+import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
 import { NodeStats } from "../node-stats.ts";
-import type { Pins } from "../../base/pins.ts";
-import { readAhead } from "../../backend/read-ahead.ts";
+import type { Pins } from "../../../lib/base/pins.ts";
+import { readAhead } from "../../../storage/backend/read-ahead.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { RecordSource } from "../store/record-source.ts";
 import { RecordRows } from "./record-rows.ts";
 import { SnapshotSlots, type SnapshotReader } from "./snapshot-slots.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 
 /** The bytes read from the store in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;

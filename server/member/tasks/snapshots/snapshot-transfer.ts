@@ -1,14 +1,14 @@
-import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
-import { must } from "../../base/assert.ts";
-import { DomainError } from "../../base/domain-error.ts";
+import { ScanAbortedError } from "../../../storage/backend/scan-aborted-error.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
 import type { AppliedIndex } from "../applied-index.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { isUnreadable } from "../../ports/damage-error.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import type { Log, SnapshotClient, OfferedSnapshot, ReceivedSnapshot } from "../../ports/log.ts";
-import type { SnapshotBody } from "../../ports/network.ts";
-import { pause } from "../../ports/pause.ts";
-import type { Snapshot } from "../../proto/raft-message.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { isUnreadable } from "../../../lib/ports/damage-error.ts";
+import { DiskError } from "../../../lib/ports/disk-error.ts";
+import type { Log, SnapshotClient, OfferedSnapshot, ReceivedSnapshot } from "../../../lib/ports/log.ts";
+import type { SnapshotBody } from "../../../lib/ports/network.ts";
+import { pause } from "../../../lib/ports/pause.ts";
+import type { Snapshot } from "../../../lib/proto/raft-message.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { ApplyQueue } from "../apply-queue.ts";
 import type { Compactor } from "../store/compactor.ts";
@@ -18,7 +18,7 @@ import type { SnapshotInstaller } from "./snapshot-installer.ts";
 import type { SnapshotSource, TakenSnapshot } from "./snapshot-source.ts";
 import type { StoreFlusher } from "../store/store-flusher.ts";
 import type { Watchers } from "../store/watchers.ts";
-import type { NodeId } from "../../base/ids.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
 
 /**
  * How long a follower waits before it reports that it has no free space for a snapshot. This is shorter than the

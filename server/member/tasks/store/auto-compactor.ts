@@ -1,8 +1,8 @@
-import type { Revision } from "../../base/ids.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
-import { AlarmType } from "../../proto/gen/rpc_pb.js";
-import type { Leadership } from "../../consensus/leadership.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
+import { AlarmType } from "../../../lib/proto/gen/rpc_pb.js";
+import type { Leadership } from "../../../consensus/driver/leadership.ts";
 import type { RequestContext } from "../proposals.ts";
 import type { Command } from "../command.ts";
 import type { Replica } from "../../data-dir/replica.ts";

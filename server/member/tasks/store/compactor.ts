@@ -1,18 +1,18 @@
-import type { CompactionJob } from "../../mvcc/mvcc.ts";
-import { recordBytes } from "../../mvcc/key-version.ts";
-import type { Revision } from "../../base/ids.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { CompactionJob } from "../../../state/mvcc/mvcc.ts";
+import { recordBytes } from "../../../state/mvcc/key-version.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import type { Hashing } from "../integrity/hashing.ts";
 import { NodeStats } from "../node-stats.ts";
-import { nextIteration, pause } from "../../ports/pause.ts";
-import { ScanBudget } from "../../backend/scan-budget.ts";
-import type { Pins } from "../../base/pins.ts";
+import { nextIteration, pause } from "../../../lib/ports/pause.ts";
+import { ScanBudget } from "../../../storage/backend/scan-budget.ts";
+import type { Pins } from "../../../lib/base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { IndexSaver } from "./index-saver.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
 import { paceBesideRequests } from "./pace-beside-requests.ts";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 
 export interface CompactorOptions {
   readonly replica: Replica;

@@ -1,8 +1,8 @@
-import { DomainError } from "../../base/domain-error.ts";
-import { ALL_BUCKETS } from "../../backend/buckets.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { ALL_BUCKETS } from "../../../storage/backend/buckets.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { DiskError } from "../../../lib/ports/disk-error.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import { NodeStats } from "../node-stats.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreFlusher } from "./store-flusher.ts";

@@ -1,8 +1,8 @@
-import { Pace, RESPONSE_UNITS } from "../../base/pace.ts";
-import type { Slices } from "../../base/slices.ts";
-import { EVENT_OBJECT_BYTES } from "../../mvcc/events.ts";
-import { MAX_EVENTS_AT_ONCE } from "../../mvcc/watch-hub.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
+import { Pace, RESPONSE_UNITS } from "../../../lib/base/pace.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
+import { EVENT_OBJECT_BYTES } from "../../../state/mvcc/events.ts";
+import { MAX_EVENTS_AT_ONCE } from "../../../state/mvcc/watch-hub.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 
 /** The memory of an event's place in one watcher's list, including the list's spare capacity. */
 const REFERENCE_BYTES = 16;

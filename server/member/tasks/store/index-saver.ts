@@ -1,10 +1,10 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import type { Store, StoreOperation } from "../../backend/store.ts";
-import type { Mvcc } from "../../mvcc/mvcc.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { isUnreadable } from "../../ports/damage-error.ts";
-import type { KnownDamage } from "../../ports/known-damage.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import type { Store, StoreOperation } from "../../../storage/backend/store.ts";
+import type { Mvcc } from "../../../state/mvcc/mvcc.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { isUnreadable } from "../../../lib/ports/damage-error.ts";
+import type { KnownDamage } from "../../../lib/ports/known-damage.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import { buildPages, emptyHead } from "../../data-dir/store/index-pages.ts";
 import {
@@ -12,11 +12,11 @@ import {
   pageKey,
   readSavedIndexHeader,
   type SavedIndexHeader,
-} from "../../data-dir/store/saved-index.ts";
+} from "../../../storage/backend/saved-index.ts";
 import type { NodeStats } from "../node-stats.ts";
 import { paceBesideRequests } from "./pace-beside-requests.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 
 /**
  * A save is due once this fraction of the records is missing from the saved index. At startup, such a record takes five

@@ -1,14 +1,14 @@
-import { rowKey } from "../../backend/revision.ts";
-import type { StoreRow } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import type { Revision } from "../../base/ids.ts";
-import { keyUnits, Pace } from "../../base/pace.ts";
-import type { Slices } from "../../base/slices.ts";
-import { KeyRangeMap } from "../../mvcc/key-range-map.ts";
-import { keyRange, type KeyRange } from "../../mvcc/key-range.ts";
-import type { KeyVersion } from "../../mvcc/key-version.ts";
-import type { TreeIndex } from "../../mvcc/tree-index.ts";
-import { hasSameFilters, type WatchTarget } from "../../mvcc/watch-target.ts";
+import { rowKey } from "../../../storage/backend/revision.ts";
+import type { StoreRow } from "../../../storage/backend/store.ts";
+import { must } from "../../../lib/base/assert.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import { keyUnits, Pace } from "../../../lib/base/pace.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
+import { KeyRangeMap } from "../../../state/mvcc/key-range-map.ts";
+import { keyRange, type KeyRange } from "../../../state/mvcc/key-range.ts";
+import type { KeyVersion } from "../../../state/mvcc/key-version.ts";
+import type { TreeIndex } from "../../../state/mvcc/tree-index.ts";
+import { hasSameFilters, type WatchTarget } from "../../../state/mvcc/watch-target.ts";
 
 /** The number of keys that are examined in one time slice. */
 const SLICE_KEYS = 1000;

@@ -1,6 +1,6 @@
 import type { Replica } from "../../data-dir/replica.ts";
-import type { Clock } from "../../ports/clock.ts";
-import { BackgroundPace } from "../../scheduling/background-pace.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import { BackgroundPace } from "../../../lib/scheduling/background-pace.ts";
 import type { NodeStats } from "../node-stats.ts";
 
 /** Returns the pace of a job that yields to this member's reads and to the entries that it applies. */

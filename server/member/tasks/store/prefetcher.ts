@@ -1,10 +1,10 @@
-import { upcomingReads } from "../../apply/upcoming-reads.ts";
-import { must } from "../../base/assert.ts";
-import type { Index } from "../../base/ids.ts";
-import { unlessUnreadable } from "../../ports/damage-error.ts";
-import type { InternalRaftRequest } from "../../proto/gen/raft_internal_pb.js";
-import { tryFastDecodeEntry } from "../../proto/entry-codec.ts";
-import { EntryType, type Entry } from "../../proto/raft-message.ts";
+import { upcomingReads } from "../../../state/apply/upcoming-reads.ts";
+import { must } from "../../../lib/base/assert.ts";
+import type { Index } from "../../../lib/base/ids.ts";
+import { unlessUnreadable } from "../../../lib/ports/damage-error.ts";
+import type { InternalRaftRequest } from "../../../lib/proto/gen/raft_internal_pb.js";
+import { tryFastDecodeEntry } from "../../../lib/proto/entry-codec.ts";
+import { EntryType, type Entry } from "../../../lib/proto/raft-message.ts";
 import type { Replica } from "../../data-dir/replica.ts";
 import type { StoreReader } from "./store-reader.ts";
 

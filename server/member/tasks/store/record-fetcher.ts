@@ -1,9 +1,9 @@
-import { must } from "../../base/assert.ts";
-import { rowKey } from "../../backend/revision.ts";
-import type { Store } from "../../backend/store.ts";
-import type { SizedRevision } from "../../mvcc/fetching.ts";
-import type { LoopClock } from "../../ports/clock.ts";
-import { isUnreadable } from "../../ports/damage-error.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { rowKey } from "../../../storage/backend/revision.ts";
+import type { Store } from "../../../storage/backend/store.ts";
+import type { SizedRevision } from "../../../state/mvcc/fetching.ts";
+import type { LoopClock } from "../../../lib/ports/clock.ts";
+import { isUnreadable } from "../../../lib/ports/damage-error.ts";
 import type { RecordSource } from "./record-source.ts";
 
 /**

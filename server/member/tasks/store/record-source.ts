@@ -1,20 +1,20 @@
-import { rowKey, REVISION_BYTES, TOMBSTONE_BYTES, type RevisionKey } from "../../backend/revision.ts";
-import type { Store } from "../../backend/store.ts";
-import { must } from "../../base/assert.ts";
-import { byteString } from "../../base/byte-string.ts";
-import { crc32c } from "../../base/crc32c.ts";
-import { DomainError } from "../../base/domain-error.ts";
-import type { NodeId } from "../../base/ids.ts";
-import type { Pins } from "../../base/pins.ts";
+import { rowKey, REVISION_BYTES, TOMBSTONE_BYTES, type RevisionKey } from "../../../storage/backend/revision.ts";
+import type { Store } from "../../../storage/backend/store.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import { crc32c } from "../../../lib/base/crc32c.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { NodeId } from "../../../lib/base/ids.ts";
+import type { Pins } from "../../../lib/base/pins.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import { decodeRecord } from "../../mvcc/record-codec.ts";
-import type { TreeIndex } from "../../mvcc/tree-index.ts";
-import { DamageError, isUnreadable, unlessUnreadable } from "../../ports/damage-error.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import type { ClusterProgress } from "../../ports/log.ts";
-import type { PeerCalls } from "../../ports/network.ts";
-import { PeerCallError } from "../../ports/peer-call-error.ts";
-import { WireError } from "../../proto/wire-error.ts";
+import { decodeRecord } from "../../../state/mvcc/record-codec.ts";
+import type { TreeIndex } from "../../../state/mvcc/tree-index.ts";
+import { DamageError, isUnreadable, unlessUnreadable } from "../../../lib/ports/damage-error.ts";
+import { DiskError } from "../../../lib/ports/disk-error.ts";
+import type { ClusterProgress } from "../../../lib/ports/log.ts";
+import type { PeerCalls } from "../../../lib/ports/network.ts";
+import { PeerCallError } from "../../../lib/ports/peer-call-error.ts";
+import { WireError } from "../../../lib/proto/wire-error.ts";
 
 /** How long a peer may take to send a record. */
 const PEER_TIMEOUT_MS = 3000;

@@ -1,9 +1,9 @@
-import { DomainError } from "../../base/domain-error.ts";
-import type { Revision } from "../../base/ids.ts";
-import type { AppliedPosition } from "../../backend/write-buffer.ts";
-import type { Clock, Timer } from "../../ports/clock.ts";
-import { nextIteration } from "../../ports/pause.ts";
-import type { RecordTotals } from "../../snapshot/reserved-layout.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { AppliedPosition } from "../../../storage/backend/write-buffer.ts";
+import type { Clock, Timer } from "../../../lib/ports/clock.ts";
+import { nextIteration } from "../../../lib/ports/pause.ts";
+import type { RecordTotals } from "../../../storage/snapshot/reserved-layout.ts";
 import { NodeStats } from "../node-stats.ts";
 import { DEFAULT_FLUSH_LIMITS, type FlushLimits } from "./flush-limits.ts";
 import type { Replica } from "../../data-dir/replica.ts";

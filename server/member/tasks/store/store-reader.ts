@@ -1,16 +1,16 @@
-import { DomainError } from "../../base/domain-error.ts";
-import { resolveDeferred, type Deferred } from "../../mvcc/deferred.ts";
-import { SMALL_BYTES, TINY_BYTES } from "../../memory/client-limits.ts";
-import type { Fetching, FetchRequest } from "../../mvcc/fetching.ts";
-import type { RevisionKey } from "../../backend/revision.ts";
-import type { Clock } from "../../ports/clock.ts";
-import type { Pins } from "../../base/pins.ts";
-import { failAsDamaged } from "../../ports/damage-error.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { resolveDeferred, type Deferred } from "../../../state/mvcc/deferred.ts";
+import { SMALL_BYTES, TINY_BYTES } from "../../../lib/memory/client-limits.ts";
+import type { Fetching, FetchRequest } from "../../../state/mvcc/fetching.ts";
+import type { RevisionKey } from "../../../storage/backend/revision.ts";
+import type { Clock } from "../../../lib/ports/clock.ts";
+import type { Pins } from "../../../lib/base/pins.ts";
+import { failAsDamaged } from "../../../lib/ports/damage-error.ts";
 import type { RecordFetcher } from "./record-fetcher.ts";
 import type { RequestContext } from "../proposals.ts";
-import type { Store } from "../../backend/store.ts";
+import type { Store } from "../../../storage/backend/store.ts";
 import type { Replica } from "../../data-dir/replica.ts";
-import type { WorkQueue } from "../../scheduling/work-queue.ts";
+import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 
 /** A read that waits for memory holds compactions and snapshot installations back for this long. */
 export const MAX_PINNED_WAIT_MS = 20_000;

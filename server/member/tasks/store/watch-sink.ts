@@ -1,5 +1,5 @@
-import type { Revision } from "../../base/ids.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import type { StoredRevision } from "./stored-revision.ts";
 
 /** The receiver of a watcher's events. */

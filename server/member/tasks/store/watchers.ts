@@ -1,10 +1,10 @@
-import { assert } from "../../base/assert.ts";
-import type { Revision } from "../../base/ids.ts";
-import type { Unpin } from "../../base/pins.ts";
-import type { Watcher as HubWatcher } from "../../mvcc/watch-hub.ts";
-import type { WatchTarget } from "../../mvcc/watch-target.ts";
-import type { Timer } from "../../ports/clock.ts";
-import type { Event } from "../../proto/gen/kv_pb.js";
+import { assert } from "../../../lib/base/assert.ts";
+import type { Revision } from "../../../lib/base/ids.ts";
+import type { Unpin } from "../../../lib/base/pins.ts";
+import type { Watcher as HubWatcher } from "../../../state/mvcc/watch-hub.ts";
+import type { WatchTarget } from "../../../state/mvcc/watch-target.ts";
+import type { Timer } from "../../../lib/ports/clock.ts";
+import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import { CatchUpPass, type HistorySources, type PassOwner } from "./catch-up-pass.ts";
 import type { StoredRevision } from "./stored-revision.ts";
 import type { WatchSink } from "./watch-sink.ts";

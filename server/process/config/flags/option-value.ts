@@ -1,4 +1,4 @@
-import { unreachable } from "../../base/assert.ts";
+import { unreachable } from "../../../lib/base/assert.ts";
 import { parseDuration } from "../values/duration.ts";
 import { parseFeatureGates } from "./feature-gates.ts";
 import type { FeatureGates } from "./feature-gates.ts";

@@ -1,5 +1,5 @@
-import { COMPATIBILITIES, DEFAULT_COMPATIBILITY } from "../../base/compatibility.ts";
-import { formatMinorVersion } from "../../base/minor-version.ts";
+import { COMPATIBILITIES, DEFAULT_COMPATIBILITY } from "../../../lib/base/compatibility.ts";
+import { formatMinorVersion } from "../../../lib/base/minor-version.ts";
 import type { Option } from "./option.ts";
 
 /** Flags for the member's name, storage, listeners and limits. */

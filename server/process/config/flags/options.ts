@@ -1,4 +1,4 @@
-import { must } from "../../base/assert.ts";
+import { must } from "../../../lib/base/assert.ts";
 import { ALIASES, aliasReplacement } from "./aliases.ts";
 import type { Alias } from "./aliases.ts";
 import { FEATURE_GATES } from "./feature-gates.ts";

@@ -1,5 +1,5 @@
-import { compatibilityNamed, type Compatibility } from "../../base/compatibility.ts";
-import { formatMinorVersion } from "../../base/minor-version.ts";
+import { compatibilityNamed, type Compatibility } from "../../../lib/base/compatibility.ts";
+import { formatMinorVersion } from "../../../lib/base/minor-version.ts";
 import type { RawSettingsResult } from "../sources/environment.ts";
 import type { FeatureGates } from "./feature-gates.ts";
 import type { RawSettings } from "../sources/raw-settings.ts";

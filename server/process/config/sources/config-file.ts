@@ -1,4 +1,4 @@
-import { isMapping } from "../../base/is-mapping.ts";
+import { isMapping } from "../../../lib/base/is-mapping.ts";
 import { parseInteger } from "../values/go-value.ts";
 import { parseGoYaml, coerceYamlBoolean } from "./go-yaml.ts";
 import { parseOptionValue } from "../flags/option-value.ts";

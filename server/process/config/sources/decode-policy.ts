@@ -1,8 +1,8 @@
 import * as yaml from "yaml";
-import { messageOf } from "../../base/message-of.ts";
-import { parsePolicy } from "../../policy/parse-policy.ts";
-import { PolicyError, type PolicyPath } from "../../policy/policy-error.ts";
-import type { Policy } from "../../policy/policy.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { parsePolicy } from "../../../state/policy/parse-policy.ts";
+import { PolicyError, type PolicyPath } from "../../../state/policy/policy-error.ts";
+import type { Policy } from "../../../state/policy/policy.ts";
 import { accepted, rejected, type Parsed } from "../parsed.ts";
 import { fileText } from "./file-text.ts";
 import { findLookAlike } from "./look-alike.ts";

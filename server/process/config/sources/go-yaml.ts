@@ -1,6 +1,6 @@
 import { createRequire } from "node:module";
 import type * as Yaml from "yaml";
-import { isMapping } from "../../base/is-mapping.ts";
+import { isMapping } from "../../../lib/base/is-mapping.ts";
 import { findLookAlike } from "./look-alike.ts";
 
 /**

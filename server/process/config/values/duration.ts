@@ -1,4 +1,4 @@
-import { goDurationMs } from "../../base/go-duration.ts";
+import { goDurationMs } from "../../../lib/base/go-duration.ts";
 import { accepted, rejected } from "../parsed.ts";
 import type { Parsed } from "../parsed.ts";
 

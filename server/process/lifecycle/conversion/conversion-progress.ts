@@ -1,5 +1,5 @@
-import { nodeClock } from "../../host/node-clock.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { nodeClock } from "../../../lib/system/node-clock.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 
 const REPORT_INTERVAL_MS = 2000;
 

@@ -1,8 +1,8 @@
 import type { Config } from "../../config/config.ts";
-import { readConversionMarker } from "../../data-dir/conversion/conversion-marker.ts";
-import { isEtcdDataDir, readKeptMode } from "../../data-dir/conversion/inspect-etcd-data.ts";
-import { readKeptCompatibility } from "../../data-dir/conversion/kept-compatibility.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
+import { readConversionMarker } from "../../../member/data-dir/conversion/conversion-marker.ts";
+import { isEtcdDataDir, readKeptMode } from "../../../member/data-dir/conversion/inspect-etcd-data.ts";
+import { readKeptCompatibility } from "../../../member/data-dir/conversion/kept-compatibility.ts";
+import { nodeDisk } from "../../../storage/disk/node-disk.ts";
 import { resolveDataFolder } from "../start-member.ts";
 import { readBesideEtcd } from "./read-beside-etcd.ts";
 

@@ -1,10 +1,13 @@
-import type { StateMachine } from "../../apply/state-machine.ts";
-import { messageOf } from "../../base/message-of.ts";
-import { compatibilityFor, dataRelease } from "../../data-dir/conversion/data-release.ts";
-import { readKeptCompatibility, writeKeptCompatibility } from "../../data-dir/conversion/kept-compatibility.ts";
-import type { DataFolder } from "../../data-dir/data-folder.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
-import type { Logger } from "../../ports/logger.ts";
+import type { StateMachine } from "../../../state/apply/state-machine.ts";
+import { messageOf } from "../../../lib/base/message-of.ts";
+import { compatibilityFor, dataRelease } from "../../../member/data-dir/conversion/data-release.ts";
+import {
+  readKeptCompatibility,
+  writeKeptCompatibility,
+} from "../../../member/data-dir/conversion/kept-compatibility.ts";
+import type { DataFolder } from "../../../member/data-dir/data-folder.ts";
+import { nodeDisk } from "../../../storage/disk/node-disk.ts";
+import type { Logger } from "../../../lib/ports/logger.ts";
 
 /**
  * Returns a function that keeps the recorded mode of a converted member equal to its cluster's version, through upgrades

@@ -1,7 +1,7 @@
-import { readFingerprint } from "../../data-dir/conversion/etcd-database.ts";
-import type { DataFolder } from "../../data-dir/data-folder.ts";
-import { etcdDatabasePath } from "../../data-dir/safeguards/etcd-guard.ts";
-import { nodeDisk } from "../../host/disk/node-disk.ts";
+import { readFingerprint } from "../../../member/data-dir/conversion/etcd-database.ts";
+import type { DataFolder } from "../../../member/data-dir/data-folder.ts";
+import { etcdDatabasePath } from "../../../member/data-dir/safeguards/etcd-guard.ts";
+import { nodeDisk } from "../../../storage/disk/node-disk.ts";
 
 const MAX_ATTEMPTS = 5;
 

@@ -1,6 +1,6 @@
-import type { Compatibility } from "../../base/compatibility.ts";
-import { formatMinorVersion, isOlderVersion, type MinorVersion } from "../../base/minor-version.ts";
-import { isCompatibilityName } from "../../data-dir/conversion/data-release.ts";
+import type { Compatibility } from "../../../lib/base/compatibility.ts";
+import { formatMinorVersion, isOlderVersion, type MinorVersion } from "../../../lib/base/minor-version.ts";
+import { isCompatibilityName } from "../../../member/data-dir/conversion/data-release.ts";
 
 /** Says what a member's mode means for the way back, if it is newer than the version of the member's cluster. */
 export function upgradeNote(release: MinorVersion, { release: mode }: Compatibility): string | undefined {

@@ -1,6 +1,6 @@
-import { DomainError } from "../../base/domain-error.ts";
-import { MAX_RATE_WAIT_MS } from "../../scheduling/limits.ts";
-import type { RateClock, RateLimit } from "../../scheduling/rate-limit.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import { MAX_RATE_WAIT_MS } from "../../../lib/scheduling/limits.ts";
+import type { RateClock, RateLimit } from "../../../lib/scheduling/rate-limit.ts";
 import {
   RateWait,
   takeAvailable,
@@ -8,8 +8,8 @@ import {
   type RateFailure,
   type RateOutcome,
   type RateWaitDependencies,
-} from "../../scheduling/rate-wait.ts";
-import { WaitingMemory } from "../../scheduling/waiting-memory.ts";
+} from "../../../lib/scheduling/rate-wait.ts";
+import { WaitingMemory } from "../../../lib/scheduling/waiting-memory.ts";
 import type { Account } from "../account.ts";
 import type { PerSecondName } from "../activity.ts";
 import type { Demand } from "./demand.ts";

@@ -1,5 +1,5 @@
-import { DomainError } from "../../base/domain-error.ts";
-import type { RateClock } from "../../scheduling/rate-limit.ts";
+import { DomainError } from "../../../lib/base/domain-error.ts";
+import type { RateClock } from "../../../lib/scheduling/rate-limit.ts";
 import type { Activity } from "../activity.ts";
 import type { Demand } from "./demand.ts";
 

@@ -1,9 +1,9 @@
-import { byteString } from "../../base/byte-string.ts";
-import type { Slices } from "../../base/slices.ts";
+import { byteString } from "../../../lib/base/byte-string.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
 import { isUnderPrefix, keyRange } from "../../mvcc/key-range.ts";
 import { payloadBytes, putPayloadBytes } from "../../mvcc/record-codec.ts";
 import type { TreeIndex } from "../../mvcc/tree-index.ts";
-import type { PutRequest, RangeRequest } from "../../proto/gen/rpc_pb.js";
+import type { PutRequest, RangeRequest } from "../../../lib/proto/gen/rpc_pb.js";
 import type { AccountTable } from "../account-table.ts";
 import type { Account } from "../account.ts";
 import { totalByAccount, type Combine, type Operation, type SimpleOperation } from "../total-by-account.ts";

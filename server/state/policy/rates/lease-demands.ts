@@ -1,6 +1,6 @@
-import type { ByteString } from "../../base/byte-string.ts";
-import { keyUnits, Pace } from "../../base/pace.ts";
-import type { Slices } from "../../base/slices.ts";
+import type { ByteString } from "../../../lib/base/byte-string.ts";
+import { keyUnits, Pace } from "../../../lib/base/pace.ts";
+import type { Slices } from "../../../lib/base/slices.ts";
 import type { Account } from "../account.ts";
 import { bareDemand, type Demand, type DemandSources } from "./demand.ts";
 

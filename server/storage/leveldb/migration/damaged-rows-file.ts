@@ -1,8 +1,8 @@
 import { readFile, rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { DamagedRows } from "../../backend/damaged-rows.ts";
-import { writeDurableFile } from "../../files/durable-file.ts";
-import { readableFilesDisk } from "../disk/node-disk.ts";
+import { writeDurableFile } from "../../disk/durable-file.ts";
+import { readableFilesDisk } from "../../disk/node-disk.ts";
 
 /**
  * The file in a store's folder that lists the damage that a member has found in tables whose rows lack checksums. LevelDB may compact a

@@ -1,9 +1,9 @@
 import { link } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { overlaps, type DamagedRows, type KeyBounds } from "../../backend/damaged-rows.ts";
-import { fileSize } from "../disk/file-stats.ts";
-import { nodeDisk } from "../disk/node-disk.ts";
-import { LAST_KEY } from "../leveldb/database-handle.ts";
+import { fileSize } from "../../disk/file-stats.ts";
+import { nodeDisk } from "../../disk/node-disk.ts";
+import { LAST_KEY } from "../database-handle.ts";
 import {
   fileNumbers,
   manifestPath,
@@ -11,8 +11,8 @@ import {
   readManifest,
   type Manifest,
   type TableFile,
-} from "../leveldb/leveldb-manifest.ts";
-import { findDamagedBlocks } from "../leveldb/leveldown-damage.ts";
+} from "../leveldb-manifest.ts";
+import { findDamagedBlocks } from "../leveldown-damage.ts";
 
 /** The folder in a store that has a hard link to each table, for as long as the migration lasts. */
 export const LINKS_FOLDER = "migration";

@@ -2,15 +2,15 @@ import type { KeyBounds } from "../../backend/damaged-rows.ts";
 import { ScanAbortedError } from "../../backend/scan-aborted-error.ts";
 import { STEP_BYTES } from "../../checksums/add-checksums.ts";
 import type { CheckedRows } from "../../checksums/checked-rows.ts";
-import { DamageError } from "../../ports/damage-error.ts";
-import { DiskError } from "../../ports/disk-error.ts";
-import { progressLog } from "../../ports/progress-log.ts";
-import type { MemberStoreOptions } from "../leveldb/leveldown-store.ts";
+import { DamageError } from "../../../lib/ports/damage-error.ts";
+import { DiskError } from "../../../lib/ports/disk-error.ts";
+import { progressLog } from "../../../lib/ports/progress-log.ts";
+import type { MemberStoreOptions } from "../leveldown-store.ts";
 import type { LinkedTables } from "./linked-tables.ts";
 import type { UncheckedRowsGuard } from "./unchecked-rows-guard.ts";
 import { ROW_OVERHEAD_BYTES, ScanBudget } from "../../backend/scan-budget.ts";
-import { nodeClock } from "../node-clock.ts";
-import { concatBytes } from "../../base/bytes.ts";
+import { nodeClock } from "../../../lib/system/node-clock.ts";
+import { concatBytes } from "../../../lib/base/bytes.ts";
 
 /** LevelDB needs up to this much space, or the store's own size, to compact the rewritten rows. */
 const MAX_COMPACTION_BYTES = 256 * 1024 * 1024;

@@ -1,10 +1,10 @@
 import { damageOfRow, overlaps, type DamagedRows } from "../../backend/damaged-rows.ts";
-import { byteString, type ByteString } from "../../base/byte-string.ts";
-import { compareBytes } from "../../base/bytes.ts";
-import { DamageError, type Damage } from "../../ports/damage-error.ts";
-import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
-import { findDamagedBlocks, isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
-import type { RowGuard } from "../leveldb/row-guard.ts";
+import { byteString, type ByteString } from "../../../lib/base/byte-string.ts";
+import { compareBytes } from "../../../lib/base/bytes.ts";
+import { DamageError, type Damage } from "../../../lib/ports/damage-error.ts";
+import type { Manifest, TableFile } from "../leveldb-manifest.ts";
+import { findDamagedBlocks, isDisordered, newestTables, rejectDamagedTables } from "../leveldown-damage.ts";
+import type { RowGuard } from "../row-guard.ts";
 import { readDamagedRows, writeDamagedRows } from "./damaged-rows-file.ts";
 
 /**

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Auth, KV, Lease } from "../../../../server/proto/gen/rpc_pb.js";
+import { Auth, KV, Lease } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { hashAgreement } from "../../../support/clients/hash-agreement.ts";
 import type { ClusterMember } from "../../../support/members/cluster.ts";
 import { agreedLeader, makeLeader } from "../../../support/members/leadership.ts";

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { must } from "../../../../server/base/assert.ts";
+import { must } from "../../../../server/lib/base/assert.ts";
 import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
 import { freePorts } from "../../../support/network/free-ports.ts";
 import { serverBinary } from "../../../support/members/server-binary.ts";

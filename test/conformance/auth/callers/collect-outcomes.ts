@@ -1,4 +1,4 @@
-import { GATEWAY_ROUTES } from "../../../../server/gateway/gateway-routes.ts";
+import { GATEWAY_ROUTES } from "../../../../server/api/gateway/gateway-routes.ts";
 import { pathOf } from "../../bad-input/bad-call.ts";
 import type { OutcomeTable } from "./outcome-table.ts";
 import type { ServerFixture } from "./server-fixture.ts";

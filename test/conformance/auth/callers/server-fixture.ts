@@ -1,6 +1,6 @@
 import { Client } from "../../../../server/client/client.ts";
 import { prefixEnd } from "../../../../server/client/prefix-end.ts";
-import { Permission_Type as Type } from "../../../../server/proto/gen/auth_pb.js";
+import { Permission_Type as Type } from "../../../../server/lib/proto/gen/auth_pb.js";
 import type { CertificateFiles } from "../../../support/tls/certificates.ts";
 import { bytes } from "../../../support/clients/etcd-client.ts";
 

@@ -1,6 +1,6 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { seededRandom } from "../../../../server/base/prng.ts";
+import { seededRandom } from "../../../../server/lib/base/prng.ts";
 import { ControlPlaneProgram } from "../../../suites/control-plane/control-plane-program.ts";
 import { ElectedController } from "../../../suites/control-plane/elected-controller.ts";
 import { logCounts } from "../../../suites/control-plane/log-counts.ts";

@@ -6,7 +6,7 @@ import { expect } from "vitest";
 import { manifestKey } from "../../../../operator/types/backup/backup-layout.ts";
 import { parseManifest } from "../../../../operator/types/backup/manifest.ts";
 import { predecessors } from "../../../../operator/types/backup/predecessors.ts";
-import { hexId } from "../../../../server/base/ids.ts";
+import { hexId } from "../../../../server/lib/base/ids.ts";
 import { atEnd } from "../../../support/harness/lifetime.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import type { ClusterMember } from "../../../support/members/cluster.ts";

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { expect } from "vitest";
-import { must } from "../../../../server/base/assert.ts";
+import { must } from "../../../../server/lib/base/assert.ts";
 import type { ClusterMember } from "../../../support/members/cluster.ts";
 import { filesEndingWith, findText, flipBit } from "../../../support/storage/damaged-files.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { expect } from "vitest";
-import { Cluster } from "../../../../server/proto/gen/rpc_pb.js";
+import { Cluster } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { withFileLock } from "../../../../tools/kubernetes/file-lock.ts";
 import { copyOf } from "../../../suites/conversion/member-site.ts";
 import { Pod } from "../../../support/operator/pod.ts";

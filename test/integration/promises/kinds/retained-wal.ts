@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { must } from "../../../../server/base/assert.ts";
-import { KV, Maintenance } from "../../../../server/proto/gen/rpc_pb.js";
+import { must } from "../../../../server/lib/base/assert.ts";
+import { KV, Maintenance } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../../support/clients/etcd-client.ts";
 import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
 import { agreedLeader } from "../../../support/members/leadership.ts";

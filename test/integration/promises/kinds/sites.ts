@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { Membership } from "../../../../server/proto/gen/kvorum_membership_pb.js";
+import { Membership } from "../../../../server/lib/proto/gen/kvorum_membership_pb.js";
 import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
 import { agreedLeader } from "../../../support/members/leadership.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";

@@ -5,7 +5,7 @@ import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { clusterCertificates } from "../../../../operator/resources/tls/cluster-certificates.ts";
 import { podTemplate } from "../../../../operator/resources/pod/pod-template.ts";
 import { podSecretLayout } from "../../../../operator/resources/tls/tls-mode.ts";
-import { must } from "../../../../server/base/assert.ts";
+import { must } from "../../../../server/lib/base/assert.ts";
 import { PLATFORM } from "../../../support/operator/operator-platform.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { secretData } from "../../../../operator/certificates/secret-data.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import type { CertificateRequest } from "../../../../server/host/x509/issue-certificate.ts";
+import type { CertificateRequest } from "../../../../server/security/x509/issue-certificate.ts";
 import {
   PROVIDED_SECRETS,
   providedTlsSecret,

@@ -4,7 +4,7 @@ import type { EtcdRestore } from "../../../../operator/types/restore/etcd-restor
 import type { EtcdUser } from "../../../../operator/types/user/etcd-user.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
-import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
+import { AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import {
   BUCKET,
   etcdBackup,

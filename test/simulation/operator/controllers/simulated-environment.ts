@@ -9,7 +9,7 @@ import { flagValue, SimulatedJobs } from "./simulated-jobs.ts";
 import { IMAGE_WITHOUT_HOLD, type SimulatedMembers } from "./simulated-members.ts";
 import { SimulatedNodes } from "./simulated-nodes.ts";
 import { NAMESPACE, type StoredObjects } from "./stored-objects.ts";
-import { parseAutoCompaction } from "../../../../server/config/features/auto-compaction.ts";
+import { parseAutoCompaction } from "../../../../server/process/config/features/auto-compaction.ts";
 
 /** A finalizer that keeps a deleted object until it is out of use. It models kubelets and PVC protection. */
 const IN_USE_FINALIZER = "simulation/in-use";

@@ -1,7 +1,7 @@
-import { ReplaceResponse_Phase } from "../../../../server/proto/gen/kvorum_membership_pb.js";
-import { AuthStore } from "../../../../server/auth/auth-store.ts";
-import { WriteBuffer } from "../../../../server/backend/write-buffer.ts";
-import { Code, RpcError } from "../../../../server/rpc/status.ts";
+import { ReplaceResponse_Phase } from "../../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import { AuthStore } from "../../../../server/state/auth/auth-store.ts";
+import { WriteBuffer } from "../../../../server/storage/backend/write-buffer.ts";
+import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
 import { hexId, type HexId } from "../../../../operator/types/hex-id.ts";
 
 /**

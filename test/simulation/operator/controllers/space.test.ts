@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { KubeError } from "../../../../operator/kube/kube-error.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
-import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
+import { AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
 import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
 import { BAD_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { seededRandom } from "../../../../server/base/prng.ts";
+import { seededRandom } from "../../../../server/lib/base/prng.ts";
 import { findCondition } from "../../../../operator/types/condition.ts";
 import { etcdBackupSchedule, etcdUser } from "../../../support/operator/operator-objects.ts";
 import { isClusterHealthy } from "./scenarios.ts";

@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { seededRandom } from "../../../../server/base/prng.ts";
+import { seededRandom } from "../../../../server/lib/base/prng.ts";
 import { errorChainMessages } from "../../../../tools/error-chain-messages.ts";
 import type { Verdicts } from "../../../support/harness/verdicts.ts";
 import { PastCluster } from "./past-cluster.ts";

@@ -2,7 +2,7 @@ import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { Cluster, Maintenance } from "../../../../server/proto/gen/rpc_pb.js";
+import { Cluster, Maintenance } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { releasedEtcdBinaries } from "../../../../tools/programs/etcd-binaries.ts";
 import { ClusterMember, freeAddresses, initialClusterFlag } from "../../../support/members/cluster.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";

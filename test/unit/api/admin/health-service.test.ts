@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { healthService } from "../../../../server/api/admin/health-service.ts";
-import { ServingState } from "../../../../server/api/admin/serving-state.ts";
+import { healthService } from "../../../../server/api/services/admin/health-service.ts";
+import { ServingState } from "../../../../server/api/services/admin/serving-state.ts";
 import {
   HealthCheckResponse_ServingStatus as ServingStatus,
   type HealthCheckRequest,
   type HealthCheckResponse,
-} from "../../../../server/proto/gen/health_pb.js";
-import type { StreamCall } from "../../../../server/rpc/service.ts";
+} from "../../../../server/lib/proto/gen/health_pb.js";
+import type { StreamCall } from "../../../../server/lib/rpc/service.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const request = (service: string) => ({ service }) as HealthCheckRequest;

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
-import { kvService } from "../../../../server/api/kv/kv-service.ts";
-import { TxnRequestSchema } from "../../../../server/proto/gen/rpc_pb.js";
+import { kvService } from "../../../../server/api/services/kv/kv-service.ts";
+import { TxnRequestSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { collectGarbage } from "../../../support/harness/collect-garbage.ts";
 import { bytes, TestMachine } from "../../../support/storage/test-machine.ts";
 

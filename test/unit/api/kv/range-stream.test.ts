@@ -1,16 +1,16 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { Access } from "../../../../server/api/access.ts";
-import { rangeStream } from "../../../../server/api/kv/range-stream.ts";
-import type { Fetching } from "../../../../server/mvcc/fetching.ts";
-import type { Node } from "../../../../server/node/node.ts";
+import { Access } from "../../../../server/api/services/access.ts";
+import { rangeStream } from "../../../../server/api/services/kv/range-stream.ts";
+import type { Fetching } from "../../../../server/state/mvcc/fetching.ts";
+import type { Node } from "../../../../server/member/assembly/node.ts";
 import {
   RangeRequest_SortTarget as SortTarget,
   RangeRequestSchema,
   type RangeStreamResponse,
-} from "../../../../server/proto/gen/rpc_pb.js";
-import { NodeStats } from "../../../../server/replica/node-stats.ts";
-import { Pins } from "../../../../server/base/pins.ts";
+} from "../../../../server/lib/proto/gen/rpc_pb.js";
+import { NodeStats } from "../../../../server/member/tasks/node-stats.ts";
+import { Pins } from "../../../../server/lib/base/pins.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
 

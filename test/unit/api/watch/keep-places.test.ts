@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { keepPlaces } from "../../../../server/api/watch/keep-places.ts";
+import { keepPlaces } from "../../../../server/api/services/watch/keep-places.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 test("a watcher that is behind gets its place when it has caught up, and delays no other", async () => {

@@ -1,10 +1,10 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { encodeLargeResponse, watchEncoder } from "../../../../server/api/watch/watch-encoding.ts";
-import { toWatchEvent } from "../../../../server/mvcc/events.ts";
-import type { Fetching } from "../../../../server/mvcc/fetching.ts";
-import type { Node } from "../../../../server/node/node.ts";
-import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
+import { encodeLargeResponse, watchEncoder } from "../../../../server/api/services/watch/watch-encoding.ts";
+import { toWatchEvent } from "../../../../server/state/mvcc/events.ts";
+import type { Fetching } from "../../../../server/state/mvcc/fetching.ts";
+import type { Node } from "../../../../server/member/assembly/node.ts";
+import { WatchResponseSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../../../support/storage/test-machine.ts";
 
 test("encodes a large response in time slices to the same bytes as the generated codec, and encodes shared events only once", async () => {

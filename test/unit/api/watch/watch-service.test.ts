@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { watchService } from "../../../../server/api/watch/watch-service.ts";
-import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
-import { RequestQueue } from "../../../../server/grpc/request-queue.ts";
-import { WatchRequestSchema, type WatchRequest } from "../../../../server/proto/gen/rpc_pb.js";
-import { NodeStats } from "../../../../server/replica/node-stats.ts";
+import { watchService } from "../../../../server/api/services/watch/watch-service.ts";
+import { COMPATIBILITIES } from "../../../../server/lib/base/compatibility.ts";
+import { RequestQueue } from "../../../../server/api/grpc/request-queue.ts";
+import { WatchRequestSchema, type WatchRequest } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import { NodeStats } from "../../../../server/member/tasks/node-stats.ts";
 import { bytes } from "../../../support/storage/test-machine.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 

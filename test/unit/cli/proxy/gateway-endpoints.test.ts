@@ -2,7 +2,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { followEndpointsFile, readEndpointsFile } from "../../../../server/cli/proxy/gateway-endpoints.ts";
-import { addressOf } from "../../../../server/proxy/tcp/remote-picker.ts";
+import { addressOf } from "../../../../server/api/proxy/tcp/remote-picker.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { verifyBootstrap } from "../../../../server/config/cluster/verify-bootstrap.ts";
-import { sameUrlsByAddress } from "../../../../server/data-dir/bootstrap/same-urls.ts";
+import { verifyBootstrap } from "../../../../server/process/config/cluster/verify-bootstrap.ts";
+import { sameUrlsByAddress } from "../../../../server/member/data-dir/bootstrap/same-urls.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { loadValid } from "../load.ts";

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import type { NodeId } from "../../../../server/base/ids.ts";
-import { ElectionHold } from "../../../../server/consensus/safeguards/election-hold.ts";
-import { MessageType } from "../../../../server/proto/raft-message.ts";
+import type { NodeId } from "../../../../server/lib/base/ids.ts";
+import { ElectionHold } from "../../../../server/consensus/driver/safeguards/election-hold.ts";
+import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 

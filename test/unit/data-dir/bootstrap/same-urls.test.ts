@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sameUrlsByAddress } from "../../../../server/data-dir/bootstrap/same-urls.ts";
+import { sameUrlsByAddress } from "../../../../server/member/data-dir/bootstrap/same-urls.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger as logger } from "../../../support/network/peer-member.ts";
 

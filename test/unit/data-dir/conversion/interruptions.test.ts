@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { seededRandom } from "../../../../server/base/prng.ts";
-import { stagedPaths } from "../../../../server/data-dir/conversion/staged-files.ts";
-import { hasConversionMarker, hasEtcdDatabase } from "../../../../server/data-dir/safeguards/etcd-guard.ts";
-import { DiskError, noSpaceError } from "../../../../server/ports/disk-error.ts";
+import { seededRandom } from "../../../../server/lib/base/prng.ts";
+import { stagedPaths } from "../../../../server/member/data-dir/conversion/staged-files.ts";
+import { hasConversionMarker, hasEtcdDatabase } from "../../../../server/member/data-dir/safeguards/etcd-guard.ts";
+import { DiskError, noSpaceError } from "../../../../server/lib/ports/disk-error.ts";
 import { TEST_SEED } from "../../../support/harness/test-seed.ts";
 import { ConversionHost, firstEntries, puts, type MemberData } from "./conversion-host.ts";
 

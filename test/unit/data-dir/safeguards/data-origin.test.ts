@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { OriginHasher } from "../../../../server/data-dir/safeguards/data-origin.ts";
-import { readDatabase } from "../../../../server/snapshot/snapshot-file.ts";
+import { OriginHasher } from "../../../../server/member/data-dir/safeguards/data-origin.ts";
+import { readDatabase } from "../../../../server/storage/snapshot/snapshot-file.ts";
 import { goldenFile } from "../../../support/harness/golden.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { gather } from "../../../support/storage/snapshot-rows.ts";

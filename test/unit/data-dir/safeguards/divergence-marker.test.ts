@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
-import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { prepareDataFolder } from "../../../../server/data-dir/prepare-data-folder.ts";
-import { DivergenceMarker, hasDivergenceMarker } from "../../../../server/data-dir/safeguards/divergence-marker.ts";
+import { dataFolder } from "../../../../server/member/data-dir/data-folder.ts";
+import { prepareDataFolder } from "../../../../server/member/data-dir/prepare-data-folder.ts";
+import {
+  DivergenceMarker,
+  hasDivergenceMarker,
+} from "../../../../server/member/data-dir/safeguards/divergence-marker.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 

@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
-import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { prepareDataFolder } from "../../../../server/data-dir/prepare-data-folder.ts";
-import { checkForceNewCluster, recordForceNewCluster } from "../../../../server/data-dir/safeguards/force-guard.ts";
+import { dataFolder } from "../../../../server/member/data-dir/data-folder.ts";
+import { prepareDataFolder } from "../../../../server/member/data-dir/prepare-data-folder.ts";
+import {
+  checkForceNewCluster,
+  recordForceNewCluster,
+} from "../../../../server/member/data-dir/safeguards/force-guard.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 

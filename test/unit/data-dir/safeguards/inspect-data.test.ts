@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../../server/files/durable-file.ts";
-import { inspectData, rejectForeignData } from "../../../../server/data-dir/safeguards/inspect-data.ts";
-import { Wal } from "../../../../server/wal/wal.ts";
+import { dataFolder } from "../../../../server/member/data-dir/data-folder.ts";
+import { writeDurableFile } from "../../../../server/storage/disk/durable-file.ts";
+import { inspectData, rejectForeignData } from "../../../../server/member/data-dir/safeguards/inspect-data.ts";
+import { Wal } from "../../../../server/storage/wal/wal.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { stoppedMember } from "../stopped-member.ts";
 

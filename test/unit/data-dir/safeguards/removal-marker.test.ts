@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { NO_NODE } from "../../../../server/base/ids.ts";
-import { RemovalMarker } from "../../../../server/data-dir/safeguards/removal-marker.ts";
+import { NO_NODE } from "../../../../server/lib/base/ids.ts";
+import { RemovalMarker } from "../../../../server/member/data-dir/safeguards/removal-marker.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";

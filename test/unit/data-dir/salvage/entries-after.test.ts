@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { entriesAfter } from "../../../../server/data-dir/salvage/entries-after.ts";
-import { Wal } from "../../../../server/wal/wal.ts";
+import { entriesAfter } from "../../../../server/member/data-dir/salvage/entries-after.ts";
+import { Wal } from "../../../../server/storage/wal/wal.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 import { puts, VOTERS } from "../conversion/conversion-host.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { bucketKey, PRIVATE_ROWS } from "../../../../server/backend/buckets.ts";
-import { uint64Bytes } from "../../../../server/backend/uint64.ts";
-import { readGroups } from "../../../../server/checksums/row-groups.ts";
-import { discardUnfinishedRevision } from "../../../../server/data-dir/store/discard-unfinished-revision.ts";
+import { bucketKey, PRIVATE_ROWS } from "../../../../server/storage/backend/buckets.ts";
+import { uint64Bytes } from "../../../../server/storage/backend/uint64.ts";
+import { readGroups } from "../../../../server/storage/checksums/row-groups.ts";
+import { discardUnfinishedRevision } from "../../../../server/storage/backend/discard-unfinished-revision.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
 import { LIMITS, openChecked, recordKey, rowsOf } from "../../checksums/checked-store.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { importDatabase } from "../../../../server/data-dir/store/import-database.ts";
+import { importDatabase } from "../../../../server/member/data-dir/store/import-database.ts";
 import { putRow } from "../../../support/storage/snapshot-rows.ts";
 
 async function* batches() {

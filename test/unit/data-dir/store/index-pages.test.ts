@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { StateMachine } from "../../../../server/apply/state-machine.ts";
-import { KEY_PREFIX } from "../../../../server/backend/buckets.ts";
-import { saveFirstIndex } from "../../../../server/data-dir/store/index-pages.ts";
-import { loadStore } from "../../../../server/data-dir/store/load-store.ts";
-import { readSavedIndexHeader } from "../../../../server/data-dir/store/saved-index.ts";
+import { StateMachine } from "../../../../server/state/apply/state-machine.ts";
+import { KEY_PREFIX } from "../../../../server/storage/backend/buckets.ts";
+import { saveFirstIndex } from "../../../../server/member/data-dir/store/index-pages.ts";
+import { loadStore } from "../../../../server/member/data-dir/store/load-store.ts";
+import { readSavedIndexHeader } from "../../../../server/storage/backend/saved-index.ts";
 import { MACHINE_OPTIONS, TestMachine } from "../../../support/storage/test-machine.ts";
 import { grant, put, remove, storeWith } from "../stopped-member.ts";
 

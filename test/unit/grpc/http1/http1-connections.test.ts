@@ -2,8 +2,8 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { httpServers } from "../../../../server/grpc/http1/http-servers.ts";
-import { QUIET_MS } from "../../../../server/grpc/http1/http1-connections.ts";
+import { httpServers } from "../../../../server/api/grpc/http1/http-servers.ts";
+import { QUIET_MS } from "../../../../server/api/grpc/http1/http1-connections.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";
 
 const GRACE_MS = 7000;

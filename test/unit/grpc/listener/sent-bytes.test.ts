@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { connect as connectTls, TLSSocket } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { isSendBufferFull, sentBytes } from "../../../../server/grpc/listener/sent-bytes.ts";
-import { underlyingSocket } from "../../../../server/grpc/listener/underlying-socket.ts";
+import { isSendBufferFull, sentBytes } from "../../../../server/api/grpc/listener/sent-bytes.ts";
+import { underlyingSocket } from "../../../../server/api/grpc/listener/underlying-socket.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { TestCA } from "../../../support/tls/certificates.ts";
 

@@ -1,7 +1,7 @@
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { clientTls, type TlsFiles } from "../../../../server/host/tls/tls-files.ts";
+import { clientTls, type TlsFiles } from "../../../../server/security/tls/tls-files.ts";
 import { RSA, TestCA } from "../../../support/tls/certificates.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";

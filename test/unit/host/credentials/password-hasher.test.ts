@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { MAX_WAITERS, WorkerPasswordHasher } from "../../../../server/host/credentials/password-hasher.ts";
+import { MAX_WAITERS, WorkerPasswordHasher } from "../../../../server/security/credentials/password-hasher.ts";
 import { goldenFile } from "../../../support/harness/golden.ts";
 import { text } from "../../../support/storage/test-machine.ts";
 

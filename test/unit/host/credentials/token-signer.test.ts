@@ -2,7 +2,11 @@ import { createHmac, generateKeyPairSync, type KeyObject } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { JwtSigner, TokenKeyError, type SignedTokenOptions } from "../../../../server/host/credentials/token-signer.ts";
+import {
+  JwtSigner,
+  TokenKeyError,
+  type SignedTokenOptions,
+} from "../../../../server/security/credentials/token-signer.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 

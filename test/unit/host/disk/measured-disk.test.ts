@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { measuredDisk } from "../../../../server/host/disk/measured-disk.ts";
-import { nodeDisk } from "../../../../server/host/disk/node-disk.ts";
-import { NodeStats } from "../../../../server/replica/node-stats.ts";
+import { measuredDisk } from "../../../../server/storage/disk/measured-disk.ts";
+import { nodeDisk } from "../../../../server/storage/disk/node-disk.ts";
+import { NodeStats } from "../../../../server/member/tasks/node-stats.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 

@@ -2,8 +2,8 @@ import { closeSync, openSync, readdirSync, readFileSync, renameSync, rmSync, wri
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
-import { rotateLogFile } from "../../../../server/host/disk/log-backups.ts";
-import { RotatingLogFile } from "../../../../server/host/disk/rotating-log-file.ts";
+import { rotateLogFile } from "../../../../server/observability/logs/log-backups.ts";
+import { RotatingLogFile } from "../../../../server/observability/logs/rotating-log-file.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
 

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bucketKey } from "../../../../server/backend/buckets.ts";
-import { openDiskStore } from "../../../../server/host/store/open-store.ts";
+import { bucketKey } from "../../../../server/storage/backend/buckets.ts";
+import { openDiskStore } from "../../../../server/storage/store/open-store.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { recordKey, rowsOf } from "../../checksums/checked-store.ts";
 

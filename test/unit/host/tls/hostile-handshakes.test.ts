@@ -7,9 +7,9 @@ import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { paceRecords } from "../../../../server/host/tls/pace-records.ts";
-import { readPresentedChain } from "../../../../server/host/x509/presented-chain.ts";
-import { clientTls, type TlsConnect, type TlsFiles } from "../../../../server/host/tls/tls-files.ts";
+import { paceRecords } from "../../../../server/security/tls/pace-records.ts";
+import { readPresentedChain } from "../../../../server/security/x509/presented-chain.ts";
+import { clientTls, type TlsConnect, type TlsFiles } from "../../../../server/security/tls/tls-files.ts";
 import {
   compressedKey,
   der,

@@ -3,8 +3,8 @@ import { appendFileSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeF
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { expect, test } from "vitest";
-import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../../server/host/tls/tls-files.ts";
-import { TlsFileError } from "../../../../server/host/tls/tls-material.ts";
+import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../../server/security/tls/tls-files.ts";
+import { TlsFileError } from "../../../../server/security/tls/tls-material.ts";
 import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { requestOverTls, listenTls } from "../../../support/tls/tls-port.ts";

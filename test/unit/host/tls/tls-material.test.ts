@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
-import { clientTls } from "../../../../server/host/tls/tls-files.ts";
-import { ReloadingTlsMaterial, TlsFileError } from "../../../../server/host/tls/tls-material.ts";
+import { clientTls } from "../../../../server/security/tls/tls-files.ts";
+import { ReloadingTlsMaterial, TlsFileError } from "../../../../server/security/tls/tls-material.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 import { CA_EXTENSION, forge, party } from "../../../support/tls/forged-certificates.ts";
 

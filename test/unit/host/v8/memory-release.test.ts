@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { MemoryRelease } from "../../../../server/host/v8/memory-release.ts";
+import { MemoryRelease } from "../../../../server/lib/v8/memory-release.ts";
 import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
 
 const MIB = 1024 * 1024;

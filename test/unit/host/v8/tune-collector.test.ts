@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { growingPercent, StreamingDetector } from "../../../../server/host/v8/tune-collector.ts";
+import { growingPercent, StreamingDetector } from "../../../../server/lib/v8/tune-collector.ts";
 import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
 
 function evaluate(flags: readonly string[], program: string): string {

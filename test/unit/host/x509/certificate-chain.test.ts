@@ -6,8 +6,8 @@ import {
   CLIENT_AUTH,
   SERVER_AUTH,
   type ChainChecks,
-} from "../../../../server/host/x509/certificate-chain.ts";
-import { readCertificate, type Certificate } from "../../../../server/host/x509/certificate.ts";
+} from "../../../../server/security/x509/certificate-chain.ts";
+import { readCertificate, type Certificate } from "../../../../server/security/x509/certificate.ts";
 import {
   CERTIFICATE_CASES,
   type CertificateCase,

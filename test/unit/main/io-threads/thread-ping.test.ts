@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { expect, test, vi } from "vitest";
-import { checkThreads, MAX_ITERATION_MS, ThreadPing } from "../../../../server/main/io-threads/thread-ping.ts";
+import { checkThreads, MAX_ITERATION_MS, ThreadPing } from "../../../../server/process/io-threads/thread-ping.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 function pingedThread() {

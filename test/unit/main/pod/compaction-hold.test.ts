@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { writeDurableFile } from "../../../../server/files/durable-file.ts";
-import { CompactionHold } from "../../../../server/main/pod/compaction-hold.ts";
+import { writeDurableFile } from "../../../../server/storage/disk/durable-file.ts";
+import { CompactionHold } from "../../../../server/process/operator-endpoints/compaction-hold.ts";
 import { SimulatedDisk } from "../../../support/storage/simulated-disk.ts";
 
 const CLUSTER_ID = 0xc1n;

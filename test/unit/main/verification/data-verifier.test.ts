@@ -2,11 +2,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { VERIFY_STEP_BYTES } from "../../../../server/backend/verification.ts";
-import { dataFolder } from "../../../../server/data-dir/data-folder.ts";
-import { storeFolder } from "../../../../server/data-dir/store/store-folders.ts";
-import { DataVerifier } from "../../../../server/main/verification/data-verifier.ts";
-import { DiskError } from "../../../../server/ports/disk-error.ts";
+import { VERIFY_STEP_BYTES } from "../../../../server/storage/backend/verification.ts";
+import { dataFolder } from "../../../../server/member/data-dir/data-folder.ts";
+import { storeFolder } from "../../../../server/member/data-dir/store/store-folders.ts";
+import { DataVerifier } from "../../../../server/member/verification/data-verifier.ts";
+import { DiskError } from "../../../../server/lib/ports/disk-error.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 
 const DAY_MS = 24 * 3600 * 1000;

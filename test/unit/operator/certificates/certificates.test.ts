@@ -22,7 +22,7 @@ import {
   type DesiredCertificate,
 } from "../../../../operator/resources/tls/cluster-certificates.ts";
 import type { CertificatePurpose } from "../../../../operator/types/names.ts";
-import { issueCertificate, type CertificateRequest } from "../../../../server/host/x509/issue-certificate.ts";
+import { issueCertificate, type CertificateRequest } from "../../../../server/security/x509/issue-certificate.ts";
 import { etcdCluster } from "../../../support/operator/operator-objects.ts";
 // Must come after the import of issue-certificate.ts, which loads reflect-metadata for this library.
 import {

@@ -3,8 +3,8 @@ import { changeAccount, readAccount } from "../../../../operator/etcd/accounts.t
 import { disableAuth, enableAuth, isAuthEnabled } from "../../../../operator/etcd/authentication.ts";
 import { keyPermissions } from "../../../../operator/etcd/key-permissions.ts";
 import type { AccountChange } from "../../../../operator/types/user/user-account.ts";
-import { AuthStore } from "../../../../server/auth/auth-store.ts";
-import { WriteBuffer } from "../../../../server/backend/write-buffer.ts";
+import { AuthStore } from "../../../../server/state/auth/auth-store.ts";
+import { WriteBuffer } from "../../../../server/storage/backend/write-buffer.ts";
 import { Client } from "../../../../server/client/client.ts";
 import { authHandlers } from "../../../support/operator/auth-handlers.ts";
 import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";

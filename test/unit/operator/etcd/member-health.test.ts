@@ -2,7 +2,7 @@ import { createServer } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
 import { memberHealth } from "../../../../operator/etcd/member-health.ts";
 import { Client } from "../../../../server/client/client.ts";
-import { Code, RpcError } from "../../../../server/rpc/status.ts";
+import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
 import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
 
 const status = {

@@ -11,9 +11,9 @@ import {
   replaceMember,
 } from "../../../../operator/etcd/member-operations.ts";
 import { Client } from "../../../../server/client/client.ts";
-import { Code, RpcError } from "../../../../server/rpc/status.ts";
-import { faultStatus } from "../../../../server/rpc/fault-status.ts";
-import type { Fault } from "../../../../server/base/domain-error.ts";
+import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
+import { faultStatus } from "../../../../server/lib/rpc/fault-status.ts";
+import type { Fault } from "../../../../server/lib/base/domain-error.ts";
 import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
 
 const URL_0 = "http://x-0.x-peers.ns.svc:2380";

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { withPeerTls, peerRequest } from "../../../../operator/etcd/peer-request.ts";
 import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
 import { createCompanyCA } from "../../../support/operator/provided-secrets.ts";
-import { issueCertificate } from "../../../../server/host/x509/issue-certificate.ts";
+import { issueCertificate } from "../../../../server/security/x509/issue-certificate.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
 
 function readKeyPair({ certFile, keyFile }: CertificateFiles) {

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { WatchResponseSchema } from "../../../../server/proto/gen/rpc_pb.js";
-import { LeasingSession } from "../../../../server/proxy/leasing/leasing-session.ts";
-import type { WatchSink } from "../../../../server/proxy/watch/watch-ranges.ts";
-import { Code, RpcError } from "../../../../server/rpc/status.ts";
+import { WatchResponseSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import { LeasingSession } from "../../../../server/api/proxy/leasing/leasing-session.ts";
+import type { WatchSink } from "../../../../server/api/proxy/watch/watch-ranges.ts";
+import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
 import { ManualTiming, settled } from "../../../support/time/manual-timing.ts";
 
 /**

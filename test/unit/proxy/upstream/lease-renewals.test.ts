@@ -5,10 +5,10 @@ import {
   LeaseKeepAliveResponseSchema,
   type LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
-} from "../../../../server/proto/gen/rpc_pb.js";
-import { LeaseRenewals } from "../../../../server/proxy/upstream/lease-renewals.ts";
-import type { Upstream } from "../../../../server/proxy/upstream/upstream.ts";
-import { Code, RpcError } from "../../../../server/rpc/status.ts";
+} from "../../../../server/lib/proto/gen/rpc_pb.js";
+import { LeaseRenewals } from "../../../../server/api/proxy/upstream/lease-renewals.ts";
+import type { Upstream } from "../../../../server/api/proxy/upstream/upstream.ts";
+import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
 import { waitUntil } from "../../../support/time/wait-until.ts";
 
 interface FakeStream {

@@ -1,17 +1,17 @@
 import { describe, expect, test, vi } from "vitest";
-import { DomainError } from "../../../../server/base/domain-error.ts";
+import { DomainError } from "../../../../server/lib/base/domain-error.ts";
 import {
   CorruptionCheck,
   CorruptionError,
   type CorruptionCheckOptions,
-} from "../../../../server/replica/integrity/corruption-check.ts";
-import type { Hashing } from "../../../../server/replica/integrity/hashing.ts";
+} from "../../../../server/member/tasks/integrity/corruption-check.ts";
+import type { Hashing } from "../../../../server/member/tasks/integrity/hashing.ts";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
-import type { Command } from "../../../../server/replica/command.ts";
-import type { Logger } from "../../../../server/ports/logger.ts";
-import { PeerCallError } from "../../../../server/ports/peer-call-error.ts";
-import type { PeerCalls, PeerHashKv } from "../../../../server/ports/network.ts";
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
+import type { Command } from "../../../../server/member/tasks/command.ts";
+import type { Logger } from "../../../../server/lib/ports/logger.ts";
+import { PeerCallError } from "../../../../server/lib/ports/peer-call-error.ts";
+import type { PeerCalls, PeerHashKv } from "../../../../server/lib/ports/network.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const SELF = 1n;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
-import { LeaderTransfer } from "../../../../server/replica/members/leader-transfer.ts";
-import type { Member } from "../../../../server/cluster/member.ts";
+import { LeaderTransfer } from "../../../../server/member/tasks/members/leader-transfer.ts";
+import type { Member } from "../../../../server/state/cluster/member.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const SELF = 1n;

@@ -1,12 +1,12 @@
 import { describe, expect, test, vi } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
-import { memberJson } from "../../../../server/cluster/member-json.ts";
+import { memberJson } from "../../../../server/state/cluster/member-json.ts";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
-import { ConfChangeQueue } from "../../../../server/replica/members/conf-change-queue.ts";
-import { MemberChanges } from "../../../../server/replica/members/member-changes.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/replica/proposals.ts";
-import type { Log, MemberProgress, ClusterProgress } from "../../../../server/ports/log.ts";
-import { ConfChangeType } from "../../../../server/proto/raft-message.ts";
+import { ConfChangeQueue } from "../../../../server/member/tasks/members/conf-change-queue.ts";
+import { MemberChanges } from "../../../../server/member/tasks/members/member-changes.ts";
+import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import type { Log, MemberProgress, ClusterProgress } from "../../../../server/lib/ports/log.ts";
+import { ConfChangeType } from "../../../../server/lib/proto/raft-message.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { MemberPublisher } from "../../../../server/replica/members/member-publisher.ts";
+import { MemberPublisher } from "../../../../server/member/tasks/members/member-publisher.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 

@@ -1,9 +1,9 @@
 import { describe, expect, test, vi } from "vitest";
-import { DomainError } from "../../../../server/base/domain-error.ts";
-import { PeerCallError } from "../../../../server/ports/peer-call-error.ts";
-import { MemberService } from "../../../../server/replica/members/member-service.ts";
-import { NodeStats } from "../../../../server/replica/node-stats.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/replica/proposals.ts";
+import { DomainError } from "../../../../server/lib/base/domain-error.ts";
+import { PeerCallError } from "../../../../server/lib/ports/peer-call-error.ts";
+import { MemberService } from "../../../../server/member/tasks/members/member-service.ts";
+import { NodeStats } from "../../../../server/member/tasks/node-stats.ts";
+import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 

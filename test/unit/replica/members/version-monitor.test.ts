@@ -1,17 +1,17 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test, vi } from "vitest";
-import { COMPATIBILITIES } from "../../../../server/base/compatibility.ts";
+import { COMPATIBILITIES } from "../../../../server/lib/base/compatibility.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
-import { memberJson } from "../../../../server/cluster/member-json.ts";
-import { entriesAfter } from "../../../../server/consensus/raft-storage.ts";
+import { memberJson } from "../../../../server/state/cluster/member-json.ts";
+import { entriesAfter } from "../../../../server/consensus/driver/raft-storage.ts";
 import { FakeConfirmation, TestLeadership } from "../../../support/members/test-leadership.ts";
-import type { Command } from "../../../../server/replica/command.ts";
-import { PeerVersions } from "../../../../server/replica/members/peer-versions.ts";
-import { VersionMonitor } from "../../../../server/replica/members/version-monitor.ts";
-import type { PeerCalls, PeerVersion } from "../../../../server/ports/network.ts";
-import { InternalRaftRequestSchema } from "../../../../server/proto/gen/raft_internal_pb.js";
-import { ConfChangeType, EntryType } from "../../../../server/proto/raft-message.ts";
-import { MemoryStorage } from "../../../../server/raft/memory-storage.ts";
+import type { Command } from "../../../../server/member/tasks/command.ts";
+import { PeerVersions } from "../../../../server/member/tasks/members/peer-versions.ts";
+import { VersionMonitor } from "../../../../server/member/tasks/members/version-monitor.ts";
+import type { PeerCalls, PeerVersion } from "../../../../server/lib/ports/network.ts";
+import { InternalRaftRequestSchema } from "../../../../server/lib/proto/gen/raft_internal_pb.js";
+import { ConfChangeType, EntryType } from "../../../../server/lib/proto/raft-message.ts";
+import { MemoryStorage } from "../../../../server/consensus/raft/memory-storage.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
 

@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { decodeRevision, rowKey } from "../../../../server/backend/revision.ts";
-import { DamageError } from "../../../../server/ports/damage-error.ts";
-import { RecordRows } from "../../../../server/replica/snapshots/record-rows.ts";
-import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
-import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
+import { decodeRevision, rowKey } from "../../../../server/storage/backend/revision.ts";
+import { DamageError } from "../../../../server/lib/ports/damage-error.ts";
+import { RecordRows } from "../../../../server/member/tasks/snapshots/record-rows.ts";
+import { SLICED_WORK } from "../../../../server/lib/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/lib/scheduling/work-queue.ts";
 import { recordSource, withUnreadableRecords } from "../../../support/storage/unreadable-records.ts";
 import { WatchedStore } from "../store/watched-store.ts";
 

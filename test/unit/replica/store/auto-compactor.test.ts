@@ -1,12 +1,12 @@
 import { describe, expect, test, vi } from "vitest";
-import { AutoCompactor, type AutoCompaction } from "../../../../server/replica/store/auto-compactor.ts";
-import type { IndexMemory } from "../../../../server/apply/index-memory.ts";
-import { Quota } from "../../../../server/apply/quota.ts";
-import { SizeAccounting } from "../../../../server/backend/size-accounting.ts";
-import { AlarmType } from "../../../../server/proto/gen/rpc_pb.js";
+import { AutoCompactor, type AutoCompaction } from "../../../../server/member/tasks/store/auto-compactor.ts";
+import type { IndexMemory } from "../../../../server/state/apply/index-memory.ts";
+import { Quota } from "../../../../server/state/apply/quota.ts";
+import { SizeAccounting } from "../../../../server/storage/backend/size-accounting.ts";
+import { AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { TestLeadership } from "../../../support/members/test-leadership.ts";
-import type { Command } from "../../../../server/replica/command.ts";
-import type { Replica } from "../../../../server/data-dir/replica.ts";
+import type { Command } from "../../../../server/member/tasks/command.ts";
+import type { Replica } from "../../../../server/member/data-dir/replica.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 const MINUTE_MS = 60_000;

@@ -1,14 +1,14 @@
 import { expect, test, vi } from "vitest";
-import { usableSavedIndex } from "../../../../server/data-dir/store/saved-index.ts";
-import { NO_KNOWN_DAMAGE } from "../../../../server/ports/known-damage.ts";
-import { IndexSaver } from "../../../../server/replica/store/index-saver.ts";
+import { usableSavedIndex } from "../../../../server/storage/backend/saved-index.ts";
+import { NO_KNOWN_DAMAGE } from "../../../../server/lib/ports/known-damage.ts";
+import { IndexSaver } from "../../../../server/member/tasks/store/index-saver.ts";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
-import { Compactor } from "../../../../server/replica/store/compactor.ts";
-import { Hashing } from "../../../../server/replica/integrity/hashing.ts";
-import { Pins } from "../../../../server/base/pins.ts";
-import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
-import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
+import { Compactor } from "../../../../server/member/tasks/store/compactor.ts";
+import { Hashing } from "../../../../server/member/tasks/integrity/hashing.ts";
+import { Pins } from "../../../../server/lib/base/pins.ts";
+import { StoreFlusher } from "../../../../server/member/tasks/store/store-flusher.ts";
+import { SLICED_WORK } from "../../../../server/lib/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/lib/scheduling/work-queue.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { usableSavedIndex } from "../../../../server/data-dir/store/saved-index.ts";
-import { IndexSaver } from "../../../../server/replica/store/index-saver.ts";
-import { SLICED_WORK } from "../../../../server/scheduling/limits.ts";
-import { WorkQueue } from "../../../../server/scheduling/work-queue.ts";
+import { usableSavedIndex } from "../../../../server/storage/backend/saved-index.ts";
+import { IndexSaver } from "../../../../server/member/tasks/store/index-saver.ts";
+import { SLICED_WORK } from "../../../../server/lib/scheduling/limits.ts";
+import { WorkQueue } from "../../../../server/lib/scheduling/work-queue.ts";
 import { silentLogger } from "../../../support/network/peer-member.ts";
 import { WatchedStore } from "./watched-store.ts";
 

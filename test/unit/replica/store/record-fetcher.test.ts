@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { rowKey } from "../../../../server/backend/revision.ts";
-import { RecordFetcher } from "../../../../server/replica/store/record-fetcher.ts";
+import { rowKey } from "../../../../server/storage/backend/revision.ts";
+import { RecordFetcher } from "../../../../server/member/tasks/store/record-fetcher.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 
 /** Returns a store in which each row's value is its key. It records the size of each lookup. */

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { MemoryStore } from "../../../support/storage/memory-store.ts";
-import type { StoreOperation } from "../../../../server/backend/store.ts";
-import type { Replica } from "../../../../server/data-dir/replica.ts";
-import { storeLimits } from "../../../../server/memory/limits.ts";
-import { flushLimits } from "../../../../server/replica/store/flush-limits.ts";
-import { StoreFlusher } from "../../../../server/replica/store/store-flusher.ts";
-import { DiskError } from "../../../../server/ports/disk-error.ts";
+import type { StoreOperation } from "../../../../server/storage/backend/store.ts";
+import type { Replica } from "../../../../server/member/data-dir/replica.ts";
+import { storeLimits } from "../../../../server/lib/memory/limits.ts";
+import { flushLimits } from "../../../../server/member/tasks/store/flush-limits.ts";
+import { StoreFlusher } from "../../../../server/member/tasks/store/store-flusher.ts";
+import { DiskError } from "../../../../server/lib/ports/disk-error.ts";
 import { ManualClock } from "../../../support/time/manual-clock.ts";
 import { TestMachine } from "../../../support/storage/test-machine.ts";
 

@@ -1,7 +1,7 @@
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { AuthStore } from "../../../../../server/auth/auth-store.ts";
-import { DomainError } from "../../../../../server/base/domain-error.ts";
-import { seededRandom } from "../../../../../server/base/prng.ts";
+import { AuthStore } from "../../../../../server/state/auth/auth-store.ts";
+import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
+import { seededRandom } from "../../../../../server/lib/base/prng.ts";
 import { courseSeeds } from "../../../../support/harness/test-seed.ts";
 import { IMAGE_WITHOUT_HOLD } from "../simulated-members.ts";
 import { AccessCourse } from "./access-course.ts";

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { seededRandom } from "../../../../../server/base/prng.ts";
+import { seededRandom } from "../../../../../server/lib/base/prng.ts";
 import { courseSeeds } from "../../../../support/harness/test-seed.ts";
 import { LoginCourse } from "./login-course.ts";
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/base/prng.ts";
+import { seededRandom } from "../../../../../server/lib/base/prng.ts";
 import { courseSeeds } from "../../../../support/harness/test-seed.ts";
 import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 import { createSite, deleteSite, waitForRoles } from "../two-sites.ts";

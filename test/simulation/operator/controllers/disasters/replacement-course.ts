@@ -1,4 +1,4 @@
-import { seededRandom } from "../../../../../server/base/prng.ts";
+import { seededRandom } from "../../../../../server/lib/base/prng.ts";
 import { MAX_REPLICAS } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
 import { PLAIN } from "../../../../support/operator/operator-objects.ts";
 import { createHealthyCluster } from "../scenarios.ts";

@@ -1,5 +1,5 @@
-import { AuthStore } from "../../../../../server/auth/auth-store.ts";
-import { WriteBuffer } from "../../../../../server/backend/write-buffer.ts";
+import { AuthStore } from "../../../../../server/state/auth/auth-store.ts";
+import { WriteBuffer } from "../../../../../server/storage/backend/write-buffer.ts";
 import { etcdUser } from "../../../../support/operator/operator-objects.ts";
 
 /** A user that no EtcdUser made. */

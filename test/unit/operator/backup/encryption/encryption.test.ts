@@ -9,7 +9,7 @@ import { toJobError } from "../../../../../operator/backup/job/job-error.ts";
 import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
 import { verifyBackup } from "../../../../../operator/backup/operations/verify-backup.ts";
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
+import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
 import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
 import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";

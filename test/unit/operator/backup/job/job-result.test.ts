@@ -6,9 +6,9 @@ import { exitCodeOf, failedResult, writeTerminationMessage } from "../../../../.
 import { parseJobResult } from "../../../../../operator/types/jobs/job-result.ts";
 import { StoreError, type StoreFault } from "../../../../../operator/backup/store/object-store.ts";
 import { SnapshotSourceError } from "../../../../../operator/etcd/snapshot-source.ts";
-import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
-import { DiskError } from "../../../../../server/ports/disk-error.ts";
-import { SnapshotError } from "../../../../../server/snapshot/snapshot-error.ts";
+import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
+import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
+import { SnapshotError } from "../../../../../server/storage/snapshot/snapshot-error.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const storeError = (fault: StoreFault): Error => new StoreError(fault, "a sentence");

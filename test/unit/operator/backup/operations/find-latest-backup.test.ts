@@ -8,7 +8,7 @@ import { bytesSource } from "../../../../../operator/backup/store/object-store.t
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
 import { manifestKey, snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
 import { formatManifest } from "../../../../../operator/types/backup/manifest.ts";
-import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
+import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 import { uploadResult } from "../../../../support/backup/upload-result.ts";
 

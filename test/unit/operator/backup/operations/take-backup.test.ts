@@ -11,7 +11,7 @@ import type { ObjectStore } from "../../../../../operator/backup/store/object-st
 import { takeBackup } from "../../../../../operator/backup/operations/take-backup.ts";
 import { verifyBackup } from "../../../../../operator/backup/operations/verify-backup.ts";
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
+import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
 import { goldenFile } from "../../../../support/harness/golden.ts";
 import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
 import { damagedSnapshotMember, snapshotMember as member } from "../../../../support/backup/snapshot-member.ts";

@@ -8,12 +8,12 @@ import type { JobDependencies } from "../../../../../operator/backup/job/job-dep
 import { StoreError } from "../../../../../operator/backup/store/object-store.ts";
 import { restoreFetch } from "../../../../../operator/backup/restore/restore-fetch.ts";
 import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/host/disk/node-disk.ts";
-import { dataFolder } from "../../../../../server/data-dir/data-folder.ts";
-import { decideVolumeAction } from "../../../../../server/data-dir/permits/volume-verdict.ts";
-import { readVolume } from "../../../../../server/data-dir/permits/volume-files.ts";
-import type { Disk, DiskFile } from "../../../../../server/ports/disk.ts";
-import { fileMethods } from "../../../../../server/ports/file-methods.ts";
+import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
+import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
+import { decideVolumeAction } from "../../../../../server/member/data-dir/permits/volume-verdict.ts";
+import { readVolume } from "../../../../../server/member/data-dir/permits/volume-files.ts";
+import type { Disk, DiskFile } from "../../../../../server/lib/ports/disk.ts";
+import { fileMethods } from "../../../../../server/lib/ports/file-methods.ts";
 import { goldenFile } from "../../../../support/harness/golden.ts";
 import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";

@@ -5,7 +5,7 @@ import { operatorMain } from "../../../../../operator/cli/operator-command.ts";
 import { backupCommand, DATA_FOLDER } from "../../../../../operator/resources/jobs/backup-commands.ts";
 import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
 import { parseJobResult, type JobResult } from "../../../../../operator/types/jobs/job-result.ts";
-import { Compare_CompareTarget, KV } from "../../../../../server/proto/gen/rpc_pb.js";
+import { Compare_CompareTarget, KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
 import { Cluster } from "../../../../support/members/cluster.ts";
 import { bytes } from "../../../../support/clients/etcd-client.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";

@@ -4,7 +4,7 @@ import type { Labels, NetworkPolicy } from "../../../../../operator/resources/ku
 import { networkPolicy } from "../../../../../operator/resources/network/network-policy.ts";
 import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { must } from "../../../../../server/base/assert.ts";
+import { must } from "../../../../../server/lib/base/assert.ts";
 import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator/operator-objects.ts";
 import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
 import { allowsIngress, type Caller } from "../../../../support/kubernetes/network-policy.ts";

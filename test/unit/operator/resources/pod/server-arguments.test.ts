@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { quotaBytes, serverArguments } from "../../../../../operator/resources/pod/server-arguments.ts";
 import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { loadConfig } from "../../../../../server/config/load-config.ts";
+import { loadConfig } from "../../../../../server/process/config/load-config.ts";
 import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 const GiB = 2 ** 30;

@@ -3,7 +3,7 @@ import { clusterCertificates } from "../../../../../operator/resources/tls/clust
 import { ORDINALS } from "../../../../../operator/resources/tls/member-secrets.ts";
 import { ETCD_USER } from "../../../../../operator/types/user/etcd-user.ts";
 import { issuedCAName } from "../../../../../operator/types/names.ts";
-import { must } from "../../../../../server/base/assert.ts";
+import { must } from "../../../../../server/lib/base/assert.ts";
 import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
 
 const { rule } = must(ETCD_USER.schema["x-kubernetes-validations"]?.find(({ message }) => message.includes("Secret")));

@@ -6,7 +6,7 @@ import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { openStore, type StoreFlags } from "../../../../../../operator/backup/store/open-store.ts";
 import { s3StoreError } from "../../../../../../operator/backup/store/s3/s3-error.ts";
 import { tokenCredentials } from "../../../../../../operator/backup/store/s3/token-credentials.ts";
-import { nodeDisk } from "../../../../../../server/host/disk/node-disk.ts";
+import { nodeDisk } from "../../../../../../server/storage/disk/node-disk.ts";
 import { TestCA } from "../../../../../support/tls/certificates.ts";
 import { fakeS3 } from "../../../../../support/backup/fake-s3.ts";
 import { fakeSts } from "../../../../../support/backup/fake-sts.ts";
