@@ -6,10 +6,11 @@ import { LONG_SIMULATIONS, LONGER_FILES, LONGER_PROJECT, UNIT_FILES } from "./to
  * share a process, and each module is loaded and compiled only once.
  */
 const SHARED_PROCESS_TESTS = [
-  "test/unit/{api,apply,auth,backend,base,checksums,cluster,config,consensus,http2,lease,memory,mvcc}/**/*.test.ts",
-  "test/unit/{policy,proto,raft,replica,scheduling,snapshot,data-dir,wal}/**/*.test.ts",
+  "test/unit/server/{state,lib/base,lib/memory,lib/proto,lib/scheduling,consensus/raft,consensus/driver}/**/*.test.ts",
+  "test/unit/server/{storage/backend,storage/checksums,storage/snapshot,storage/wal,process/config}/**/*.test.ts",
+  "test/unit/server/{member/data-dir,member/tasks,api/services,api/http2}/**/*.test.ts",
   "test/unit/operator/{plan,resources,types}/**/*.test.ts",
-  "test/simulation/{raft,cluster}/**/*.test.ts",
+  "test/simulation/server/**/*.test.ts",
 ];
 
 const common = {
@@ -22,7 +23,7 @@ const common = {
 
 /**
  * A plain `npm test` runs the first two projects. Their tests need only Node, and make no assertions about wall-clock
- * time. test/tidy enforces this.
+ * time. test/integration/tidy enforces this.
  */
 export default defineConfig({
   test: {

@@ -48,7 +48,7 @@ updates:
 
   # The client libraries that the tests run against Kvorum, and the program that reads its WAL.
   - package-ecosystem: gomod
-    directories: [/test/conformance/clients/go, /test/conformance/wal-go]
+    directories: [/test/external/server/api/clients/go, /test/external/server/storage/wal-go]
     schedule:
       interval: monthly
     cooldown:
@@ -58,7 +58,7 @@ updates:
         patterns: ["*"]
 
   - package-ecosystem: maven
-    directories: [/test/conformance/clients/jetcd]
+    directories: [/test/external/server/api/clients/jetcd]
     schedule:
       interval: monthly
     cooldown:
@@ -68,7 +68,7 @@ updates:
         patterns: ["*"]
 
   - package-ecosystem: cargo
-    directories: [/test/conformance/clients/rust]
+    directories: [/test/external/server/api/clients/rust]
     schedule:
       interval: monthly
     cooldown:
@@ -78,7 +78,7 @@ updates:
         patterns: ["*"]
 
   - package-ecosystem: npm
-    directories: [/test/conformance/clients/npm-etcd3]
+    directories: [/test/external/server/api/clients/npm-etcd3]
     schedule:
       interval: monthly
     cooldown:
@@ -88,7 +88,7 @@ updates:
         patterns: ["*"]
 
   - package-ecosystem: pip
-    directories: [/test/conformance/clients/python]
+    directories: [/test/external/server/api/clients/python]
     schedule:
       interval: monthly
     cooldown:

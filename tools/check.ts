@@ -18,7 +18,7 @@ const STEPS: readonly (readonly [name: string, command: string, args: readonly s
   ],
   ["format", bin("prettier"), ["--check", "--log-level", "warn", "."]],
   ["layers", bin("depcruise"), ["--config", ".dependency-cruiser.cjs", "--output-type", "err", "server", "operator"]],
-  ["tidy", bin("vitest"), ["run", "--reporter=dot", STEP_REPORTER, "test/tidy/"]],
+  ["tidy", bin("vitest"), ["run", "--reporter=dot", STEP_REPORTER, "test/integration/tidy/"]],
 ];
 
 let failed = 0;

@@ -23,7 +23,7 @@ const ON_CONDA = "it must be a release that conda-forge has";
 
 /**
  * The versions that stand in no manifest, so that Dependabot cannot see them. A file that cannot import this one may
- * repeat a version, and `test/tidy/pins.test.ts` checks that.
+ * repeat a version, and `test/integration/tidy/pins.test.ts` checks that.
  */
 export const PINS = {
   /** The etcdctl of the image and of the kubectl plugin. Both Dockerfiles repeat it. */

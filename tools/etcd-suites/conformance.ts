@@ -24,7 +24,7 @@ import { writeAsEtcd36 } from "./suite-server.ts";
 
 /**
  * `npm run verify -- conformance`: runs etcd's own black-box suites against dist/bin/etcd. Three
- * files in test/conformance control a run:
+ * files in test/external/server/etcd-suites control a run:
  *
  * - etcd-SUITE.txt lists the cases that must pass. The run fails if one of them fails or is missing.
  * - etcd-SUITE-skip.txt excludes the cases that only etcd's own binary can pass, each with a reason.
@@ -36,7 +36,7 @@ type Suite = (typeof SUITES)[number];
 
 const options = suiteCommand(
   "conformance",
-  "Runs one of etcd's suites, and compares the results with test/conformance/etcd-SUITE.txt.",
+  "Runs one of etcd's suites, and compares the results with test/external/server/etcd-suites/etcd-SUITE.txt.",
 )
   .addOption(new Option("--suite <name>", "the suite").choices(SUITES).default("common"))
   .option("--run <regex>", "only the tests that match; the results are then not compared with the list", ".")
@@ -78,7 +78,7 @@ function run(suite: Suite): void {
 }
 
 function skipList(name: `${Suite}-${"skip" | "self-skip"}`): readonly Skipped[] {
-  const file = join(repositoryRoot, `test/conformance/etcd-${name}.txt`);
+  const file = join(repositoryRoot, `test/external/server/etcd-suites/etcd-${name}.txt`);
   return existsSync(file) ? parseSkipList(readFileSync(file, "utf8")) : [];
 }
 
@@ -116,7 +116,7 @@ function prepareE2eSources(workFolder: string): void {
 }
 
 function checkOutcomes(suite: Suite, { leaves }: SuiteOutcomes): void {
-  const list = join(repositoryRoot, `test/conformance/etcd-${suite}.txt`);
+  const list = join(repositoryRoot, `test/external/server/etcd-suites/etcd-${suite}.txt`);
   const passed = [...leaves.keys()].filter((name) => leaves.get(name) === "pass");
   const failed = [...leaves.keys()].filter((name) => !["pass", "skip"].includes(String(leaves.get(name))));
   // A failed case leaks goroutines, which makes the suite skip most of the later cases.

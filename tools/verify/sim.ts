@@ -2,7 +2,7 @@ import {
   ClusterSimulation,
   standbyCircumstances,
   type SimulationStats,
-} from "../../test/simulation/cluster/cluster-simulation.ts";
+} from "../../test/simulation/server/member/cluster-simulation.ts";
 import { parseNumber, suiteCommand } from "../../test/support/harness/suite-command.ts";
 import { TEST_SEED } from "../../test/support/harness/test-seed.ts";
 import { Verdicts } from "../../test/support/harness/verdicts.ts";

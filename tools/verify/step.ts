@@ -52,11 +52,6 @@ export function node(path: string, ...args: readonly string[]): Invocation {
   return { program: ["node", path], args };
 }
 
-/** Runs `test/suites/PATH.ts`. */
-export function suite(path: string, ...args: readonly string[]): Invocation {
-  return node(`test/suites/${path}.ts`, ...args);
-}
-
 /** Runs a benchmark. It saves its results in the cache, because a pass counts only in a clean tree. */
 export function bench(name: string, ...args: readonly string[]): Invocation {
   return { program: ["node", "test/bench/bench.ts", name, `--out=${join(cacheFolder(), "bench-results")}`], args };

@@ -9,9 +9,9 @@ export const UNIT_FILES = "test/{unit,simulation}/**/*.test.ts";
 
 /** Simulations that search many states or run the whole operator. They need only Node, but take too long. */
 export const LONG_SIMULATIONS: readonly string[] = [
-  "test/simulation/cluster/cluster-simulation.test.ts",
-  "test/simulation/cluster/planted-faults.test.ts",
-  "test/simulation/cluster/standby.test.ts",
+  "test/simulation/server/member/cluster-simulation.test.ts",
+  "test/simulation/server/member/planted-faults.test.ts",
+  "test/simulation/server/member/standby.test.ts",
   "test/simulation/operator/damage-exploration.test.ts",
   "test/simulation/operator/node-exploration.test.ts",
   "test/simulation/operator/operator-exploration.test.ts",
@@ -21,7 +21,7 @@ export const LONG_SIMULATIONS: readonly string[] = [
 
 /** The files of `LONGER_PROJECT`. */
 export const LONGER_FILES: readonly string[] = [
-  "test/{tidy,integration,conformance,stores,timed,package}/**/*.test.ts",
+  "test/{integration,external,privileged,e2e,bench}/**/*.test.ts",
   ...LONG_SIMULATIONS,
 ];
 

@@ -1,5 +1,5 @@
 import { must } from "../../../server/lib/base/assert.ts";
-import { STORE_FLAGS } from "../../suites/control-plane/start-control-plane.ts";
+import { STORE_FLAGS } from "../../external/server/api/control-plane/start-control-plane.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../support/members/cluster.ts";
 import { freePorts } from "../../support/network/free-ports.ts";

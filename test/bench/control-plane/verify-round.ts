@@ -1,6 +1,6 @@
-import { compareWatcher } from "../../suites/control-plane/compare-views.ts";
-import { matchingLines } from "../../suites/control-plane/log-counts.ts";
-import { verifyMembersAgree, verifyNoRestart } from "../../suites/control-plane/verify-run.ts";
+import { compareWatcher } from "../../external/server/api/control-plane/compare-views.ts";
+import { matchingLines } from "../../external/server/api/control-plane/log-counts.ts";
+import { verifyMembersAgree, verifyNoRestart } from "../../external/server/api/control-plane/verify-run.ts";
 import type { Verdicts } from "../../support/harness/verdicts.ts";
 import type { Cluster } from "../../support/members/cluster.ts";
 import type { Counters } from "./counters.ts";

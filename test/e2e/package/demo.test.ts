@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { packKvorum, installInNewProject, runInShell } from "../support/members/installed-kvorum.ts";
+import { packKvorum, installInNewProject, runInShell } from "../../support/members/installed-kvorum.ts";
 
 const MAX_STORY_LINES = 115;
 
@@ -9,7 +9,7 @@ test("an installed package runs the demo on this machine, and tears it down", { 
     const { stdout } = await runInShell("npx kvorum demo --on machine", folder);
     // docs/demo.txt is an excerpt of this output.
     console.log(stdout);
-    // The number of progress lines depends on the machine. test/integration/cli/demo.test.ts tests --verbose.
+    // The number of progress lines depends on the machine. test/integration/server/cli/demo.test.ts tests --verbose.
     const story = stdout.split("\n").filter((line) => !line.startsWith("… "));
     expect(story.length, stdout).toBeLessThanOrEqual(MAX_STORY_LINES);
     expect(stdout).toMatch(

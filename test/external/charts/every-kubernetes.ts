@@ -29,7 +29,7 @@ const values = suiteCommand(
   .parse()
   .opts();
 
-const CHART = "test/suites/chart/chart.ts";
+const CHART = "test/external/charts/chart.ts";
 
 const verdicts = new Verdicts();
 await verdicts.conclude(() => {
@@ -46,7 +46,7 @@ function checkAll(): void {
       continue;
     }
     run(minor, CHART);
-    run(minor, "test/suites/crd-validation/crd-validation.ts");
+    run(minor, "test/external/crds/crd-validation.ts");
   }
   // The scenario would reuse a Kubernetes cluster that is already running, even one of another version.
   if (verdicts.check(runningStore() === undefined, "no other throwaway Kubernetes is running"))

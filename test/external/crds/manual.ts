@@ -5,7 +5,7 @@ import { parseAllDocuments } from "yaml";
 import { decodePolicy } from "../../../server/process/config/sources/decode-policy.ts";
 import { isObject } from "../../support/fake-kube/json-object.ts";
 import { manualPages } from "../../support/docs/manual.ts";
-import { template } from "../chart/helm.ts";
+import { template } from "../charts/helm.ts";
 import { backup, bucket, cluster, restore, schedule, user } from "./manifests.ts";
 
 /**

@@ -3,7 +3,7 @@ import { atEnd } from "../../support/harness/lifetime.ts";
 import { etcdCluster } from "../../support/operator/operator-objects.ts";
 import { PROVIDED_SECRETS, providedTlsSecret } from "../../support/operator/provided-secrets.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { SimulatedKubernetes } from "../operator-idle/simulated-kubernetes.ts";
+import { SimulatedKubernetes } from "../../integration/operator/operator-idle/simulated-kubernetes.ts";
 import { isUnexpired, type ShortLivedCredentials } from "./short-lived-credentials.ts";
 
 const { members, operator } = PROVIDED_SECRETS;

@@ -5,7 +5,7 @@ import { OPERATOR_NODE_FLAGS } from "../../../tools/build/launcher.ts";
 import { etcdCluster, PLAIN } from "../../support/operator/operator-objects.ts";
 import { mebibytes } from "../../support/processes/process-stats.ts";
 import { waitUntil } from "../../support/time/wait-until.ts";
-import { SimulatedKubernetes } from "../operator-idle/simulated-kubernetes.ts";
+import { SimulatedKubernetes } from "../../integration/operator/operator-idle/simulated-kubernetes.ts";
 import { checkLevelsOff, probeOption, sampleProcess, sampleText, type ProcessSample } from "./process-sample.ts";
 import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 

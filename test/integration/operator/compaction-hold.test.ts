@@ -4,7 +4,7 @@ import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
 import { makeLeader } from "../../support/members/leadership.ts";
 import { PermitSigner } from "../../support/operator/permit-signer.ts";
 import type { Pod } from "../../support/operator/pod.ts";
-import { ACCEPTED, Site } from "../standby/sites.ts";
+import { ACCEPTED, Site } from "../server/member/standby/sites.ts";
 
 const QUOTA_BYTES = 4 * 2 ** 20;
 const FLAGS = ["--auto-compaction-retention=1s", `--quota-backend-bytes=${QUOTA_BYTES}`];

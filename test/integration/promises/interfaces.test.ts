@@ -7,7 +7,7 @@ import { breakingChanges, isDeliberateChange, listInterfaces, PROMISED_INTERFACE
 
 /**
  * The interfaces of the current build. This quick test compares them with the committed list, whereas
- * `test/package/releases.test.ts` builds the last release.
+ * `test/external/package/releases.test.ts` builds the last release.
  */
 const current = forAll(() => listInterfaces(repositoryRoot));
 

@@ -4,7 +4,7 @@ import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { SAMPLE_KINDS } from "./sample-kinds.ts";
 import { enterTempFolder, storedSamples, unpackSample } from "./sample.ts";
 
-/** Custom resources need an API server, so `test/package/release-data.test.ts` checks them. */
+/** Custom resources need an API server, so `test/external/package/release-data.test.ts` checks them. */
 const samples = storedSamples().filter(({ kind }) => kind !== "custom-resources");
 
 test.each(samples)("the current build opens the sample $kind of $commit", async (sample) => {

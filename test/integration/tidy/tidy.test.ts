@@ -32,7 +32,7 @@ test("no file has a to-do marker, and no test is skipped", () => {
   const todoMarkers = /\b(TODO|FIXME|XXX)\b/;
   const skips = /\b(it|test|describe)\.(skip|todo|only|runIf|skipIf)\(/;
   const found = files.filter((path) => {
-    if (path === "test/tidy/tidy.test.ts") return false;
+    if (path === "test/integration/tidy/tidy.test.ts") return false;
     const text = readFileSync(path, "utf8");
     return todoMarkers.test(text) || (path.startsWith("test/") && skips.test(text));
   });

@@ -17,7 +17,7 @@ export function mutate(source: string, { name, file, find, replace }: Mutant): s
   const parts = source.split(find);
   if (parts.length !== 2)
     throw new Error(
-      `${file} has the text of the mutant ${name} ${parts.length - 1} times; update it in test/mutants/lists`,
+      `${file} has the text of the mutant ${name} ${parts.length - 1} times; update it in test/simulation/mutants/lists`,
     );
   return parts.join(replace);
 }

@@ -1,5 +1,5 @@
-import { suiteCommand } from "../support/harness/suite-command.ts";
-import { Verdicts } from "../support/harness/verdicts.ts";
+import { suiteCommand } from "../../support/harness/suite-command.ts";
+import { Verdicts } from "../../support/harness/verdicts.ts";
 import { mutate, type Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 import { SourceCopy } from "./source-copy.ts";
@@ -8,7 +8,7 @@ import { outcomeOf, type TestOutcome } from "./test-outcome.ts";
 /** Ends a run in which a mutant loops forever. Vitest's own timeout cannot interrupt a synchronous loop. */
 const MAX_RUN_MS = 40 * 60_000;
 
-/** `npm run verify -- mutants`: checks that the tests notice each bug in `test/mutants/lists`. */
+/** `npm run verify -- mutants`: checks that the tests notice each bug in `test/simulation/mutants/lists`. */
 const command = suiteCommand(
   "mutants",
   `Plants one bug at a time in a temporary copy of the sources, and checks that a test fails. The same tests must first pass

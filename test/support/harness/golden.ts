@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-const folder = join(import.meta.dirname, "../../conformance/golden");
+const folder = join(import.meta.dirname, "../golden");
 
-/** Reads a sample recorded from real etcd, which is stored as hexadecimal text under test/conformance/golden. */
+/** Reads a sample recorded from real etcd, which is stored as hexadecimal text under test/support/golden. */
 export function goldenHex(path: string): Uint8Array {
   return new Uint8Array(Buffer.from(readFileSync(join(folder, path), "utf8").replace(/\s/g, ""), "hex"));
 }

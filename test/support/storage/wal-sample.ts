@@ -3,7 +3,7 @@ import type { Disk } from "../../../server/lib/ports/disk.ts";
 import type { WalContents } from "../../../server/storage/wal/wal-contents.ts";
 import { Wal } from "../../../server/storage/wal/wal.ts";
 
-/** Writes the same log that `wal-go write` creates with etcd's package. See test/conformance/wal-go/main.go. */
+/** Writes the same log that `wal-go write` creates with etcd's package. See test/external/server/storage/wal-go/main.go. */
 export async function writeSampleLog(disk: Disk, folder: string, segmentBytes: number, count: number): Promise<void> {
   const wal = await Wal.create(disk, folder, { metadata: new TextEncoder().encode("some metadata"), segmentBytes });
   let [term, isOverwritten] = [1, false];

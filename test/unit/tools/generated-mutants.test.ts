@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { drawSample, mutantsOf, overlap } from "../../mutants/generated/draw-sample.ts";
-import { findSites } from "../../mutants/generated/find-sites.ts";
-import { Judge } from "../../mutants/generated/judge.ts";
-import { probeEdits } from "../../mutants/generated/probe-edits.ts";
-import { applyEdits } from "../../mutants/source-copy.ts";
+import { drawSample, mutantsOf, overlap } from "../../simulation/mutants/generated/draw-sample.ts";
+import { findSites } from "../../simulation/mutants/generated/find-sites.ts";
+import { Judge } from "../../simulation/mutants/generated/judge.ts";
+import { probeEdits } from "../../simulation/mutants/generated/probe-edits.ts";
+import { applyEdits } from "../../simulation/mutants/source-copy.ts";
 
 const FILE = "server/raft/a.ts";
 

@@ -32,10 +32,10 @@ test("test/integration has only folders", () => {
 });
 
 test.each([
-  ["test/unit/raft/", []],
+  ["test/unit/server/consensus/raft/", []],
   ["test/simulation/operator/controllers/standby.test.ts", ["long-simulations"]],
-  ["test/integration/start/", ["processes"]],
-  ["test/conformance/auth/", ["beside-etcd"]],
+  ["test/integration/server/process/start/", ["processes"]],
+  ["test/external/server/state/auth/", ["beside-etcd"]],
   ["Wiped-Data-Dirs", ["processes"]],
   // Files of the longer tiers have this word too.
   ["lease", []],
@@ -45,16 +45,16 @@ test.each([
 });
 
 test.each([
-  ["test/suites/crash/crash.ts", "node test/suites/crash/crash.ts"],
-  ["test/suites/fuzz/", "node test/suites/fuzz/fuzz.ts"],
+  ["test/integration/server/storage/crash/crash.ts", "node test/integration/server/storage/crash/crash.ts"],
+  ["test/integration/server/api/fuzz/", "node test/integration/server/api/fuzz/fuzz.ts"],
   ["test/e2e/scenarios/lose-disk.ts", "node test/e2e/run.ts --scenario lose-disk"],
 ])("npm test -- %s runs %s", (path, command) => {
   expect(resolvePath(path).command.join(" ")).toBe(command);
 });
 
 test.each([
-  ["test/suites/catch-up/", "one of catch-up, absence, catch-up-short"],
-  ["test/suites/fuzz/mutate.ts", "one of fuzz, fuzz-short"],
+  ["test/integration/server/member/catch-up/", "one of catch-up, absence, catch-up-short"],
+  ["test/integration/server/api/fuzz/mutate.ts", "one of fuzz, fuzz-short"],
   ["crash-short", '"npm run verify -- crash-short"'],
   ["test/unit/rfat", "check its spelling"],
   ["server/consensus/raft/", "name a test file"],

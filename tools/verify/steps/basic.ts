@@ -19,7 +19,7 @@ export const BASIC_STEPS: readonly Step[] = [
   step("check", "Types, lint, format, layers and tidiness", ["git"], {
     program: ["npm", "run", "--silent", "check"],
     args: [],
-    filters: ["test/tidy/"],
+    filters: ["test/integration/tidy/"],
   }),
   step(
     "long-simulations",
@@ -41,9 +41,19 @@ export const BASIC_STEPS: readonly Step[] = [
     search(node("tools/verify/sim.ts", "--standby", "--seeds", "25")),
   ),
   step("archive-windows", "Random gaps in an archive", [], search(unitFiles("archive-windows"))),
-  step("models", "Every state of the models of early commit and leases", ["spin", "gcc"], node("test/models/run.ts")),
-  step("mutants", "A test fails for each listed bug", [], node("test/mutants/run.ts")),
-  step("site", "The site's links, search, phone layout and themes", ["Chromium"], node("test/site/run.ts")),
+  step(
+    "models",
+    "Every state of the models of early commit and leases",
+    ["spin", "gcc"],
+    node("test/external/server/consensus/models/run.ts"),
+  ),
+  step("mutants", "A test fails for each listed bug", [], node("test/simulation/mutants/run.ts")),
+  step(
+    "site",
+    "The site's links, search, phone layout and themes",
+    ["Chromium"],
+    node("test/external/docs/site/run.ts"),
+  ),
   step(
     "workflows",
     "The GitHub workflows, with actionlint and shellcheck",

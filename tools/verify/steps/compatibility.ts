@@ -2,7 +2,6 @@ import {
   node,
   search,
   step,
-  suite,
   testFiles,
   withEnv,
   withIoThreads,
@@ -13,7 +12,8 @@ import {
 
 const CONFORMANCE = "tools/etcd-suites/conformance.ts";
 const ROBUSTNESS = "tools/etcd-suites/robustness.ts";
-const CONVERSION = "conversion/conversion";
+const CONVERSION = "test/external/server/member/conversion/conversion.ts";
+const OPERATOR_FOLDERS = ["applications", "archive", "import", "plugin"];
 
 /** The tests beside real etcd, and under its clients. */
 export const COMPATIBILITY_STEPS: readonly Step[] = [
@@ -21,7 +21,11 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "beside-etcd",
     "The same calls and files, to Kvorum and to etcd",
     ["Linux", "etcd", "Kubernetes", "Go"],
-    testFiles("test/conformance/"),
+    testFiles(
+      "test/external/server/",
+      "test/external/tools/",
+      ...OPERATOR_FOLDERS.map((name) => `test/external/operator/${name}/`),
+    ),
   ),
   step(
     "same-history",
@@ -33,7 +37,7 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "same-log",
     "Logins, and writes in any encoding, get etcd's log entries",
     ["Linux", "etcd"],
-    search(testFiles("test/conformance/encodings/")),
+    search(testFiles("test/external/server/state/encodings/")),
   ),
   step("etcd-common", "The common suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE)),
   step("etcd-e2e", "The e2e suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE, "--suite", "e2e")),
@@ -66,13 +70,13 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "kubernetes-integration",
     "Kubernetes' own integration tests of its storage",
     ["root", "etcd", "Go"],
-    suite("kubernetes-integration/kubernetes-integration"),
+    node("test/privileged/server/api/kubernetes-integration/kubernetes-integration.ts"),
   ),
   step(
     "clients",
     "Go, Java, Python, Rust and Node clients",
     ["Linux", "Go", "mvn", "python3", "cargo"],
-    node("test/conformance/clients/run.ts"),
+    node("test/external/server/api/clients/run.ts"),
   ),
   step(
     "client-examples",
@@ -84,20 +88,25 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "real-networks",
     "Clients behind a firewall, HAProxy, nginx and Envoy",
     ["root", "etcd", "Go", "iptables"],
-    suite("real-networks/real-networks"),
+    node("test/privileged/server/api/real-networks/real-networks.ts"),
   ),
-  step("mixin", "etcd's alerts and dashboards on a real Prometheus", ["Linux", "Go"], suite("mixin/mixin")),
+  step(
+    "mixin",
+    "etcd's alerts and dashboards on a real Prometheus",
+    ["Linux", "Go"],
+    node("test/external/server/observability/mixin/mixin.ts"),
+  ),
   step(
     "mixed-clusters",
     "Clusters with etcd or an earlier Kvorum lose their leader",
     ["root", "etcd", "git", "iptables"],
-    suite("mixed-clusters/mixed-clusters"),
+    node("test/privileged/server/consensus/mixed-clusters/mixed-clusters.ts"),
   ),
   step(
     "etcd-swap",
     "Members become Kvorum and etcd again under an API server",
     ["Linux", "etcd", "Kubernetes"],
-    suite("etcd-swap/etcd-swap"),
+    node("test/external/server/member/etcd-swap/etcd-swap.ts"),
   ),
   step(
     "kubeadm",
@@ -115,60 +124,64 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     "systemd",
     "The manual's units under systemd, and conversion as root",
     ["root", "etcd", "systemd"],
-    testFiles("test/package/systemd", "test/package/journal", "test/package/conversion-as-root"),
+    testFiles(
+      "test/privileged/server/process/systemd",
+      "test/privileged/server/process/journal",
+      "test/privileged/server/member/conversion-as-root",
+    ),
   ),
   step(
     "hosts",
     "A member works on odd hosts, beside etcd",
     ["root", "etcd", "strace"],
-    testFiles("test/package/hosts"),
+    testFiles("test/privileged/server/process/hosts"),
   ),
   step(
     "conversion-pasts",
     "Clusters with a past go to Kvorum and back",
     ["Linux", "etcd", "Go"],
-    withRandomSeed(suite(CONVERSION, "--only", "pasts")),
+    withRandomSeed(node(CONVERSION, "--only", "pasts")),
   ),
   step(
     "conversion-torn-copy",
     "A copy of a running member's files is put back",
     ["Linux", "etcd"],
-    withRandomSeed(suite(CONVERSION, "--only", "torn-copy")),
+    withRandomSeed(node(CONVERSION, "--only", "torn-copy")),
   ),
   step(
     "conversion-killed-etcd",
     "The data of a killed etcd converts",
     ["Linux", "etcd"],
-    withRandomSeed(suite(CONVERSION, "--only", "killed-etcd")),
+    withRandomSeed(node(CONVERSION, "--only", "killed-etcd")),
   ),
   step(
     "conversion-killed",
     "A conversion is killed at each step",
     ["Linux", "etcd", "strace"],
-    suite(CONVERSION, "--only", "killed"),
+    node(CONVERSION, "--only", "killed"),
   ),
   step(
     "conversion-full-disk",
     "A conversion's disk fills at each step",
     ["root", "etcd"],
-    suite(CONVERSION, "--only", "full-disk"),
+    node(CONVERSION, "--only", "full-disk"),
   ),
   step(
     "control-plane",
     "A Kubernetes control plane on members that are killed",
     ["Linux", "Kubernetes"],
-    withRandomSeed(suite("control-plane/control-plane")),
+    withRandomSeed(node("test/external/server/api/control-plane/control-plane.ts")),
   ),
   step(
     "control-plane-faults",
     "Controllers keep their leadership while members fail",
     ["root", "etcd", "Kubernetes", "iptables"],
-    suite("control-plane/control-plane-faults"),
+    node("test/privileged/server/api/control-plane-faults/control-plane-faults.ts"),
   ),
   step(
     "shared-control-planes",
     "One of two API servers fills its quota and floods",
     ["Linux", "Kubernetes"],
-    suite("shared-control-planes/shared-control-planes"),
+    node("test/external/server/state/shared-control-planes/shared-control-planes.ts"),
   ),
 ];

@@ -1,30 +1,30 @@
-import { node, step, suite, testFiles, withoutEtcd, type Step } from "../step.ts";
+import { node, step, testFiles, withoutEtcd, type Step } from "../step.ts";
 import { PROCESS_NEEDS } from "./server.ts";
 
 const PROCESS_FILES = [
-  "test/integration/age/reopening-crashes",
-  "test/integration/damage/detection",
-  "test/integration/emergency/failed-entry",
-  "test/integration/membership/concurrent-changes",
+  "test/integration/server/storage/age/reopening-crashes",
+  "test/integration/server/storage/damage/detection",
+  "test/integration/server/member/emergency/failed-entry",
+  "test/integration/server/member/membership/concurrent-changes",
   "test/integration/operator/unapplied-entries",
-  "test/integration/overload/large-effects",
-  "test/integration/overload/leases",
+  "test/integration/server/api/overload/large-effects",
+  "test/integration/server/api/overload/leases",
   "test/integration/promises/",
-  "test/integration/services/impaired-member",
-  "test/integration/services/io-threads",
-  "test/integration/start/wiped-data-dirs",
+  "test/integration/server/api/services/impaired-member",
+  "test/integration/server/api/services/io-threads",
+  "test/integration/server/process/start/wiped-data-dirs",
 ];
 
 /** These need only etcd 3.6, because a cold run has to build each release. */
 const BESIDE_ETCD_FILES = [
-  "test/conformance/auth/same-responses",
-  "test/conformance/cli/etcdctl-comparison",
-  "test/conformance/peer/real-etcd",
-  "test/conformance/services/damaged-members",
-  "test/conformance/services/leader-lost",
-  "test/conformance/services/lock-election",
-  "test/conformance/services/watch-history",
-  "test/conformance/snapshot/",
+  "test/external/server/state/auth/same-responses",
+  "test/external/server/cli/etcdctl-comparison",
+  "test/external/server/consensus/transport/real-etcd",
+  "test/external/server/api/services/damaged-members",
+  "test/external/server/api/services/leader-lost",
+  "test/external/server/api/services/lock-election",
+  "test/external/server/api/services/watch-history",
+  "test/external/server/storage/snapshot/snapshot.test",
 ];
 
 /** The parts of other steps that the shorter tiers have time for. `verify` runs the whole steps instead. */
@@ -34,7 +34,7 @@ export const CORE_STEPS: readonly Step[] = [
     "The core of long-simulations",
     [],
     testFiles(
-      "test/simulation/cluster/",
+      "test/simulation/server/member/",
       "test/simulation/operator/operator-exploration",
       "test/simulation/operator/node-exploration",
     ),
@@ -56,26 +56,49 @@ export const CORE_STEPS: readonly Step[] = [
     ["root", "Kubernetes"],
     node("test/e2e/run.ts", "--scenario", "create,lose-disk"),
   ),
-  step("crash-short", "A short run of crash", ["Linux", "strace"], suite("crash/crash", "--kills", "12")),
+  step(
+    "crash-short",
+    "A short run of crash",
+    ["Linux", "strace"],
+    node("test/integration/server/storage/crash/crash.ts", "--kills", "12"),
+  ),
   step(
     "catch-up-short",
     "A short run of catch-up",
     ["Linux"],
-    suite("catch-up/catch-up", "--keys", "20000", "--rounds", "0"),
+    node("test/integration/server/member/catch-up/catch-up.ts", "--keys", "20000", "--rounds", "0"),
   ),
-  step("fuzz-short", "A short run of fuzz", ["Linux"], suite("fuzz/fuzz", "--cases", "10000")),
+  step(
+    "fuzz-short",
+    "A short run of fuzz",
+    ["Linux"],
+    node("test/integration/server/api/fuzz/fuzz.ts", "--cases", "10000"),
+  ),
   step(
     "control-plane-short",
     "A short run of control-plane",
     ["Linux", "Kubernetes"],
-    suite("control-plane/control-plane", "--minutes", "2", "--deployments", "10", "--rounds", "4"),
+    node(
+      "test/external/server/api/control-plane/control-plane.ts",
+      "--minutes",
+      "2",
+      "--deployments",
+      "10",
+      "--rounds",
+      "4",
+    ),
   ),
   step(
     "chart",
     "The chart on the oldest and the selected Kubernetes",
     ["Linux", "etcd", "Kubernetes"],
-    suite("chart/every-kubernetes"),
+    node("test/external/charts/every-kubernetes.ts"),
   ),
-  step("alert-rules", "The chart's alerts on made-up series", ["Linux"], suite("alerts/alerts", "--rules-only")),
+  step(
+    "alert-rules",
+    "The chart's alerts on made-up series",
+    ["Linux"],
+    node("test/external/charts/alerts/alerts.ts", "--rules-only"),
+  ),
   step("scenarios-short", "The operator's main scenarios", ["root", "Kubernetes"], node("test/e2e/run.ts")),
 ];

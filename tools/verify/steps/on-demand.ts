@@ -1,4 +1,4 @@
-import { node, step, suite, withRandomSeed, type Step } from "../step.ts";
+import { node, step, withRandomSeed, type Step } from "../step.ts";
 
 /** The programs that run only if they are named. Other steps run most of them with arguments. */
 export const ON_DEMAND_STEPS: readonly Step[] = [
@@ -13,15 +13,20 @@ export const ON_DEMAND_STEPS: readonly Step[] = [
     "conversion",
     "The tests of conversions that --only names",
     ["root", "etcd", "Go", "strace"],
-    suite("conversion/conversion"),
+    node("test/external/server/member/conversion/conversion.ts"),
   ),
   step(
     "mutant-sample",
     "Lists the generated bugs that .ci/run misses",
     ["Linux", "etcd"],
-    withRandomSeed(node("test/mutants/sample.ts", "--size", "20")),
+    withRandomSeed(node("test/simulation/mutants/sample.ts", "--size", "20")),
   ),
-  step("chart-alone", "The chart on the selected Kubernetes", ["Linux", "etcd", "Kubernetes"], suite("chart/chart")),
+  step(
+    "chart-alone",
+    "The chart on the selected Kubernetes",
+    ["Linux", "etcd", "Kubernetes"],
+    node("test/external/charts/chart.ts"),
+  ),
   step("explore", "The planner under the faults that you choose", [], node("test/simulation/operator/explore.ts")),
   step(
     "archive-inventory",

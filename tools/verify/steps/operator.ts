@@ -1,4 +1,4 @@
-import { node, search, step, suite, testFiles, withEnv, withLongCases, type Step } from "../step.ts";
+import { node, search, step, testFiles, withEnv, withLongCases, type Step } from "../step.ts";
 
 const E2E = "test/e2e/run.ts";
 const EXPLORE = "test/simulation/operator/explore.ts";
@@ -9,39 +9,49 @@ export const OPERATOR_STEPS: readonly Step[] = [
     "crd-validation",
     "The CRDs and the manual's examples on a real API server",
     ["Linux", "etcd", "Kubernetes"],
-    suite("crd-validation/crd-validation"),
+    node("test/external/crds/crd-validation.ts"),
   ),
   step(
     "every-kubernetes",
     "The chart and the CRDs on every supported Kubernetes",
     ["root", "etcd", "Kubernetes"],
-    suite("chart/every-kubernetes", "--all"),
+    node("test/external/charts/every-kubernetes.ts", "--all"),
   ),
   step(
     "chart-upgrade",
     "The chart upgrades that of the last release",
     ["Linux", "etcd", "Kubernetes", "git"],
-    suite("chart/chart-upgrade"),
+    node("test/external/charts/chart-upgrade.ts"),
   ),
-  step("alerts", "The chart's alerts and dashboard on a real Prometheus", ["Linux", "etcd"], suite("alerts/alerts")),
+  step(
+    "alerts",
+    "The chart's alerts and dashboard on a real Prometheus",
+    ["Linux", "etcd"],
+    node("test/external/charts/alerts/alerts.ts"),
+  ),
   step(
     "applications-1.34",
     "Applications' Secrets on Kubernetes 1.34",
     ["Linux", "etcd", "Kubernetes"],
     withEnv("KVORUM_KUBERNETES=1.34", testFiles("applications.test")),
   ),
-  step("backup", "Backups and restores against a real S3 server", ["Linux", "etcd", "Go"], suite("backup/backup")),
+  step(
+    "backup",
+    "Backups and restores against a real S3 server",
+    ["Linux", "etcd", "Go"],
+    node("test/external/operator/backup/backup.ts"),
+  ),
   step(
     "object-stores",
     "One contract against S3 and Azurite, and standard tools",
     ["Linux", "Go", "zstd", "age"],
-    testFiles("test/stores/"),
+    testFiles("test/external/operator/backup/"),
   ),
   step(
     "archive-seeds",
     "Archives of random histories restore like etcd's data",
     ["Linux", "etcd"],
-    search(withLongCases(testFiles("conformance/archive"))),
+    search(withLongCases(testFiles("external/operator/archive/"))),
   ),
   step(
     "volume-renewal",
@@ -97,7 +107,12 @@ export const OPERATOR_STEPS: readonly Step[] = [
     [],
     node(EXPLORE, "--recovered", "--members", "5", "--faults", "1", "--removed", "tell"),
   ),
-  step("operator-idle", "The operator's cost at rest", ["Linux"], suite("operator-idle/operator-idle")),
+  step(
+    "operator-idle",
+    "The operator's cost at rest",
+    ["Linux"],
+    node("test/integration/operator/operator-idle/operator-idle.ts"),
+  ),
   step(
     "kubernetes-smoke",
     "The throwaway Kubernetes itself",

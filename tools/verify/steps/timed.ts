@@ -1,5 +1,5 @@
 import { BASELINE_COMMIT } from "../baseline-commit.ts";
-import { bench, node, step, suite, testFiles, unitFiles, withEnv, type Step } from "../step.ts";
+import { bench, node, step, testFiles, unitFiles, withEnv, type Step } from "../step.ts";
 
 const JUDGE_TIME = "KVORUM_JUDGE_TIME=1";
 
@@ -9,28 +9,38 @@ export const TIMED_STEPS: readonly Step[] = [
     "timed",
     "Tests that limit real time",
     ["idle CPUs", "Linux", "etcd"],
-    withEnv(JUDGE_TIME, testFiles("test/timed/", "removals", "paused-leader", "gateway-silence")),
+    withEnv(JUDGE_TIME, testFiles("test/bench/", "removals", "paused-leader", "gateway-silence")),
   ),
   step(
     "timed-unit",
     "The figures of the unit tests",
     ["idle CPUs"],
-    withEnv(JUDGE_TIME, unitFiles("api/watch/watch-stream", "client/client.test")),
+    withEnv(JUDGE_TIME, unitFiles("services/watch/watch-stream", "client/client.test")),
   ),
   step(
     "conversion-large",
     "The time and memory of a large conversion",
     ["idle CPUs", "root", "etcd"],
-    withEnv(JUDGE_TIME, suite("conversion/conversion", "--only", "large")),
+    withEnv(JUDGE_TIME, node("test/external/server/member/conversion/conversion.ts", "--only", "large")),
   ),
   step(
     "event-loop",
     "Expensive work delays the event loop little",
     ["idle CPUs", "Linux"],
-    suite("latency/event-loop"),
+    node("test/bench/server/api/latency/event-loop.ts"),
   ),
-  step("heartbeats", "Expensive work delays heartbeats little", ["idle CPUs", "Linux"], suite("heartbeats/heartbeats")),
-  step("cost", "Expensive requests delay other clients little", ["idle CPUs", "Linux", "etcd"], suite("cost/cost")),
+  step(
+    "heartbeats",
+    "Expensive work delays heartbeats little",
+    ["idle CPUs", "Linux"],
+    node("test/bench/server/consensus/heartbeats/heartbeats.ts"),
+  ),
+  step(
+    "cost",
+    "Expensive requests delay other clients little",
+    ["idle CPUs", "Linux", "etcd"],
+    node("test/bench/server/api/cost/cost.ts"),
+  ),
   step(
     "gateway-cost",
     "The latency, memory and CPU time of etcd gateway",
@@ -41,19 +51,19 @@ export const TIMED_STEPS: readonly Step[] = [
     "login-time",
     "A login on a busy host, beside etcd",
     ["idle CPUs", "Linux", "etcd"],
-    suite("latency/login-time"),
+    node("test/bench/server/api/latency/login-time.ts"),
   ),
   step(
     "reopen-time",
     "The wait of calls while a store of 3 GB reopens",
     ["idle CPUs", "Linux", "Go"],
-    suite("latency/reopen-time"),
+    node("test/bench/server/api/latency/reopen-time.ts"),
   ),
   step(
     "list-times",
     "A large Kubernetes list, beside etcd",
     ["idle CPUs", "Linux", "etcd", "Kubernetes"],
-    suite("latency/list-times"),
+    node("test/bench/server/api/latency/list-times.ts"),
   ),
   step(
     "archive",

@@ -6,10 +6,10 @@ import {
   put,
   read,
   type MemberFixture,
-} from "../conformance/proxy/leasing-fixture.ts";
-import type { Implementation, RunningProxy } from "../conformance/proxy/running-proxy.ts";
-import { forAll } from "../support/harness/lifetime.ts";
-import { bytes } from "../support/storage/test-machine.ts";
+} from "../../../external/server/api/proxy/leasing-fixture.ts";
+import type { Implementation, RunningProxy } from "../../../external/server/api/proxy/running-proxy.ts";
+import { forAll } from "../../../support/harness/lifetime.ts";
+import { bytes } from "../../../support/storage/test-machine.ts";
 
 /**
  * Pairs of leasing proxy implementations. A leasing proxy caches a key while it owns that key through a lease. The

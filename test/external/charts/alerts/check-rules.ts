@@ -1,12 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CLUSTER_REASONS } from "../../../operator/types/cluster/condition-reason.ts";
-import { promtoolError } from "../../support/metrics/prometheus.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import { CLUSTER_REASONS } from "../../../../operator/types/cluster/condition-reason.ts";
+import { promtoolError } from "../../../support/metrics/prometheus.ts";
+import type { Verdicts } from "../../../support/harness/verdicts.ts";
 import { renderedChart, type RenderedChart, type Rule } from "./rendered-chart.ts";
 import { CASES, HEALTHY, MINUTES, type RuleCase } from "./rule-cases.ts";
 
-const ALERTS_FILE = "../../../charts/kvorum/files/alerts.yaml";
+const ALERTS_FILE = "../../../../charts/kvorum/files/alerts.yaml";
 
 /** Runs promtool to check the chart's rules and to evaluate them on the series of each case. */
 export function checkRules(verdicts: Verdicts, chart: RenderedChart, binaries: string, folder: string): void {

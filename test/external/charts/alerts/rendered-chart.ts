@@ -1,5 +1,5 @@
 import { parseAllDocuments } from "yaml";
-import { template } from "../chart/helm.ts";
+import { template } from "../helm.ts";
 
 export interface Rule {
   readonly alert: string;

@@ -1,6 +1,6 @@
 import { pathToFileURL } from "node:url";
-import type { loadConfig as LoadConfig } from "../../../operator/config/config.ts";
-import type { runOperator as RunOperator } from "../../../operator/cli/run-operator.ts";
+import type { loadConfig as LoadConfig } from "../../../../operator/config/config.ts";
+import type { runOperator as RunOperator } from "../../../../operator/cli/run-operator.ts";
 
 /**
  * The process that `simulated-kubernetes.ts` starts. It runs `kvorum-operator run` as in a pod, except that it connects
@@ -22,7 +22,7 @@ process.on("message", ({ shiftMs }: { readonly shiftMs?: number }) => {
 });
 const { hostname, port } = new URL(server);
 const podVariables = { KUBERNETES_SERVICE_HOST: hostname, KUBERNETES_SERVICE_PORT: port };
-const inCluster = accountFolder === "" ? undefined : await import("../../../operator/cli/in-cluster-connection.ts");
+const inCluster = accountFolder === "" ? undefined : await import("../../../../operator/cli/in-cluster-connection.ts");
 const account = await inCluster?.inClusterConnection(podVariables, accountFolder);
 await runOperator({
   config: loadConfig(

@@ -1,20 +1,20 @@
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hexId } from "../../../server/lib/base/ids.ts";
-import type { MemberStep } from "../../../server/process/pod/member-run.ts";
-import type { IdentityResponse } from "../../../server/process/operator-endpoints/phase.ts";
-import { permitFromJson } from "../../../server/member/data-dir/permits/permit.ts";
-import { permittedMember } from "../../../server/member/data-dir/permits/permitted-member.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { ManualOperator } from "../../support/operator/manual-operator.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
-import { kvorumTool } from "../../support/members/kvorum-tool.ts";
-import { PermitSigner, type PermitFields } from "../../support/operator/permit-signer.ts";
-import { kvorumCommand, Pod, type PodCluster } from "../../support/operator/pod.ts";
-import { keepOption, suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { hexId } from "../../../../server/lib/base/ids.ts";
+import type { MemberStep } from "../../../../server/process/pod/member-run.ts";
+import type { IdentityResponse } from "../../../../server/process/operator-endpoints/phase.ts";
+import { permitFromJson } from "../../../../server/member/data-dir/permits/permit.ts";
+import { permittedMember } from "../../../../server/member/data-dir/permits/permitted-member.ts";
+import { bytes } from "../../../support/clients/etcd-client.ts";
+import { ManualOperator } from "../../../support/operator/manual-operator.ts";
+import { hashAgreement, hashText } from "../../../support/clients/hash-agreement.ts";
+import { kvorumTool } from "../../../support/members/kvorum-tool.ts";
+import { PermitSigner, type PermitFields } from "../../../support/operator/permit-signer.ts";
+import { kvorumCommand, Pod, type PodCluster } from "../../../support/operator/pod.ts";
+import { keepOption, suiteCommand } from "../../../support/harness/suite-command.ts";
+import { Verdicts } from "../../../support/harness/verdicts.ts";
+import { waitUntil } from "../../../support/time/wait-until.ts";
 
 const values = suiteCommand(
   "permits",
@@ -30,7 +30,7 @@ by kill -9 between any two steps of a start. There is never a second cluster, an
 
 const KEYS = 300;
 const STARTUP_STEPS: readonly MemberStep[] = ["permit-accepted", "granted", "log-written", "started"];
-const SNAPSHOT = join(import.meta.dirname, "../../conformance/golden/snapshots/keys100.db");
+const SNAPSHOT = join(import.meta.dirname, "../../../support/golden/snapshots/keys100.db");
 
 const verdicts = new Verdicts();
 

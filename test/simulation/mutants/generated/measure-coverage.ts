@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { cacheFolder } from "../../../tools/cache-folder.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { cacheFolder } from "../../../../tools/cache-folder.ts";
+import { repositoryRoot } from "../../../../tools/repository-root.ts";
 import type { SourceCopy } from "../source-copy.ts";
 import { ciTests, type CiTest } from "./ci-tests.ts";
 import { shortHash, type Site } from "./find-sites.ts";
@@ -9,7 +9,7 @@ import { probeEdits } from "./probe-edits.ts";
 import { inBatches, runTests, share } from "./run-tests.ts";
 
 const SAVED_FILE = join(cacheFolder(), "mutant-coverage.json");
-const HITS_FILE = "test/mutants/generated/hits.log";
+const HITS_FILE = "test/simulation/mutants/generated/hits.log";
 const FILES_PER_RUN = 40;
 const MAX_RUN_MS = 30 * 60_000;
 

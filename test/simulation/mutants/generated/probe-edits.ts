@@ -2,7 +2,7 @@ import { dirname, relative } from "node:path";
 import type { Edit } from "../source-copy.ts";
 import type { Site } from "./find-sites.ts";
 
-const PROBE = "test/mutants/generated/probe.ts";
+const PROBE = "test/simulation/mutants/generated/probe.ts";
 const SETUP_FILE = "test/support/harness/seed-properties.ts";
 
 const insert = (file: string, at: number, replace: string): Edit => ({ file, start: at, end: at, replace });

@@ -2,7 +2,7 @@ import type { Mutant } from "../mutant.ts";
 
 const ACCESS = "test/simulation/operator/controllers/disasters/access.test.ts";
 const REVOCATIONS = "test/simulation/operator/controllers/disasters/revocations.test.ts";
-const MEMBER = "test/integration/start/held-clients.test.ts";
+const MEMBER = "test/integration/server/process/start/held-clients.test.ts";
 
 /** Bugs through which a restore, a recovery or a failover gives access that has been revoked. */
 export const ACCESS_MUTANTS: readonly Mutant[] = [

@@ -8,7 +8,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/quorum-majority.ts",
     find: "descending[Math.floor(voters.size / 2)]",
     replace: "descending[Math.floor((voters.size - 1) / 2)]",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "commit-without-outgoing",
@@ -16,7 +16,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/quorum-joint.ts",
     find: "Math.min(index, majorityCommittedIndex(outgoing, acked))",
     replace: "index",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "commit-older-term",
@@ -24,7 +24,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/leader-log.ts",
     find: "{ term: raft.term, index:",
     replace: "{ term: raft.log.term(raft.tracker.committedIndex) ?? 0, index:",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "leader-counts-unsynced",
@@ -33,7 +33,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     find: "send(raft, { type: MessageType.AppResp, to: raft.id,",
     replace:
       "raft.tracker.get(raft.id)?.maybeUpdate(last + entries.length);\n  send(raft, { type: MessageType.AppResp, to: raft.id,",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "acknowledge-before-sync",
@@ -42,7 +42,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     find: "if (requiresDurableState(message.type)) {",
     replace:
       "if (requiresDurableState(message.type) && (message.type !== MessageType.AppResp || message.to === raft.id)) {",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "commit-beyond-append",
@@ -50,7 +50,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/log.ts",
     find: "Math.min(leaderCommit, previous.index + entries.length)",
     replace: "Math.min(leaderCommit, this.lastIndex)",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "heartbeat-commits-unmatched",
@@ -58,7 +58,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/replication.ts",
     find: "Math.min(progress.match, raft.log.committed)",
     replace: "Math.min(progress.next - 1, raft.log.committed)",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "append-after-conflict",
@@ -66,7 +66,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/log.ts",
     find: "if (!this.matches(previous)) return false;",
     replace: "if (previous.index > this.lastIndex) return false;",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "keep-match-across-terms",
@@ -74,7 +74,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/progress-tracker.ts",
     find: "id === self ? lastIndex : 0",
     replace: "id === self ? lastIndex : Math.min(this.#acked(id) ?? 0, lastIndex)",
-    tests: "test/unit/raft/election.test.ts",
+    tests: "test/unit/server/consensus/raft/election.test.ts",
   },
   {
     name: "trust-write-of-older-term",
@@ -82,7 +82,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/storage-messages.ts",
     find: "    term: raft.term,\n",
     replace: "",
-    tests: "test/unit/raft/unsynced-state.test.ts",
+    tests: "test/unit/server/consensus/raft/unsynced-state.test.ts",
   },
   {
     name: "apply-joint-change-before-sync",
@@ -90,7 +90,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/log.ts",
     find: "type !== EntryType.Normal ||",
     replace: "type === EntryType.ConfChange ||",
-    tests: "test/unit/raft/unsynced-state.test.ts",
+    tests: "test/unit/server/consensus/raft/unsynced-state.test.ts",
   },
   {
     name: "apply-simple-change-before-sync",
@@ -98,7 +98,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/log.ts",
     find: "type !== EntryType.Normal ||",
     replace: "type === EntryType.ConfChangeV2 ||",
-    tests: "test/unit/raft/unsynced-state.test.ts",
+    tests: "test/unit/server/consensus/raft/unsynced-state.test.ts",
   },
   {
     name: "unwritten-snapshot-is-stable",
@@ -106,7 +106,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/unstable.ts",
     find: "this.#snapshot === undefined ? this.#offset - 1 : this.#stableIndexBeforeSnapshot",
     replace: "this.#offset - 1",
-    tests: "test/unit/raft/unsynced-state.test.ts",
+    tests: "test/unit/server/consensus/raft/unsynced-state.test.ts",
   },
   {
     name: "overlap-membership-changes",
@@ -114,7 +114,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/proposal.ts",
     find: "  raft.pendingConfIndex = index;\n",
     replace: "",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "ignore-inherited-change",
@@ -122,7 +122,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/roles.ts",
     find: "  raft.pendingConfIndex = raft.log.lastIndex;\n",
     replace: "",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "accept-any-older-snapshot",
@@ -130,7 +130,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/follower-log.ts",
     find: "from === raft.leader || snapshot.metadata.index <= raft.leaderCommit",
     replace: "true",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "write-entries-without-sync",
@@ -138,7 +138,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: "const sync = entries.length > 0 || changesVote",
     replace: "const sync = changesVote",
-    tests: "test/unit/consensus/ready-loop.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop.test.ts",
   },
   {
     name: "complete-appends-in-any-order",
@@ -146,7 +146,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: "first?.isWritten; first",
     replace: "first; first",
-    tests: "test/unit/consensus/ready-loop-safety.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop-safety.test.ts",
   },
   {
     name: "flush-before-sync",
@@ -154,7 +154,7 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: "if (lastIndex > raft.stableIndex) this.#unsyncedCommit",
     replace: "if (lastIndex > raft.commit) this.#unsyncedCommit",
-    tests: "test/unit/consensus/ready-loop-safety.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop-safety.test.ts",
   },
   {
     name: "store-ahead-of-wal",
@@ -162,6 +162,6 @@ export const COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/store/store-flusher.ts",
     find: "    if (prepared) await prepared;\n",
     replace: "",
-    tests: "test/simulation/cluster/slow-disk.test.ts",
+    tests: "test/simulation/server/member/slow-disk.test.ts",
   },
 ];

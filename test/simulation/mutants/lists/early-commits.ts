@@ -8,7 +8,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/roles.ts",
     find: "  raft.syncedInTerm = 0;\n",
     replace: "",
-    tests: "test/unit/raft/unsynced-state.test.ts",
+    tests: "test/unit/server/consensus/raft/unsynced-state.test.ts",
   },
   {
     name: "keep-announced",
@@ -16,7 +16,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/roles.ts",
     find: "  raft.log.announced = 0;\n",
     replace: "",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "early-commit-before-own-sync",
@@ -24,7 +24,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "Math.min(log.announced, syncedInTerm)",
     replace: "Math.min(log.announced, log.lastIndex)",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "early-commit-beyond-announced",
@@ -32,7 +32,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "Math.min(log.announced, syncedInTerm)",
     replace: "syncedInTerm",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "early-commit-of-recovered-entries",
@@ -40,7 +40,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "Math.min(log.announced, syncedInTerm)",
     replace: "Math.min(log.announced, log.stableIndex)",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "early-commit-of-older-term",
@@ -48,7 +48,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "log.maybeCommit({ index, term });",
     replace: "log.commitTo(index);",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "count-sync-of-older-entries",
@@ -56,7 +56,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: " || logTerm !== raft.term",
     replace: "",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "announce-before-sync",
@@ -64,7 +64,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "log.announced : syncedInTerm",
     replace: "log.announced : log.lastIndex",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "announce-to-four-voters",
@@ -72,7 +72,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "MAX_VOTERS = 3",
     replace: "MAX_VOTERS = 4",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "announce-while-joint",
@@ -80,7 +80,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: " && !isJoint(tracker.configuration)",
     replace: "",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "announce-as-non-voter",
@@ -88,7 +88,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: " && tracker.isVoter(id)",
     replace: "",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "announce-to-learners",
@@ -96,7 +96,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "for (const to of raft.tracker.voters)",
     replace: "for (const to of raft.tracker.ids)",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "announce-during-change",
@@ -104,7 +104,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: " || pendingConfIndex > log.applied",
     replace: "",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "announce-any-request",
@@ -112,7 +112,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: " || leaderFirstIndex > log.committed",
     replace: "",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "check-one-request-of-batch",
@@ -120,7 +120,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "entries.every(",
     replace: "entries.some(",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "revoke-early",
@@ -128,7 +128,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/may-commit-early.ts",
     find: "txn, leaseGrant].map",
     replace: "txn, leaseGrant, InternalRaftRequestSchema.field.leaseRevoke].map",
-    tests: "test/unit/replica/may-commit-early.test.ts",
+    tests: "test/unit/server/member/tasks/may-commit-early.test.ts",
   },
   {
     name: "check-first-field-only",
@@ -136,7 +136,7 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/may-commit-early.ts",
     find: "while (!reader.done) {",
     replace: "if (!reader.done) {",
-    tests: "test/unit/replica/may-commit-early.test.ts",
+    tests: "test/unit/server/member/tasks/may-commit-early.test.ts",
   },
   {
     name: "commit-malformed-early",
@@ -144,6 +144,6 @@ export const EARLY_COMMIT_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/may-commit-early.ts",
     find: "if (error instanceof WireError) return false;",
     replace: "if (error instanceof WireError) return true;",
-    tests: "test/unit/replica/may-commit-early.test.ts",
+    tests: "test/unit/server/member/tasks/may-commit-early.test.ts",
   },
 ];

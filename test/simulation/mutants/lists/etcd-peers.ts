@@ -1,7 +1,7 @@
 import type { Mutant } from "../mutant.ts";
 
-const SIMULATION = "test/simulation/cluster/etcd-returns.test.ts";
-const TRANSPORT = "test/unit/transport/peer-network.test.ts";
+const SIMULATION = "test/simulation/server/member/etcd-returns.test.ts";
+const TRANSPORT = "test/unit/server/consensus/transport/peer-network.test.ts";
 
 /** Bugs that let a membership change reach an etcd that cannot apply it. */
 export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
@@ -19,7 +19,7 @@ export const ETCD_PEER_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/replication.ts",
     find: "!(isJoint(raft.tracker.configuration) && raft.config.cannotApply?.(to, leaveJointEntry))",
     replace: "true",
-    tests: "test/simulation/raft/raft-simulation.test.ts",
+    tests: "test/simulation/server/consensus/raft-simulation.test.ts",
   },
   {
     name: "etcd-before-it-is-known",

@@ -1,7 +1,7 @@
 import type { Mutant } from "../mutant.ts";
 
 const INDEX_SAVER = "server/member/tasks/store/index-saver.ts";
-const INDEX_SAVER_TESTS = "test/unit/replica/store/index-saver.test.ts";
+const INDEX_SAVER_TESTS = "test/unit/server/member/tasks/store/index-saver.test.ts";
 
 /** Bugs that disable a guard of the data, or of the access to it. */
 export const GUARD_MUTANTS: readonly Mutant[] = [
@@ -11,7 +11,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
     file: "server/process/io-threads/io-thread-worker.ts",
     find: "tls: new ConnectionSetup(handlers, tls, false)",
     replace: "tls: new ConnectionSetup(handlers, tls, true)",
-    tests: "test/unit/main/io-threads/io-thread-worker.test.ts",
+    tests: "test/unit/server/process/io-threads/io-thread-worker.test.ts",
   },
   {
     name: "guard-promote-after-failure",
@@ -19,7 +19,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
     file: "server/member/data-dir/restore/promote-member.ts",
     find: "      if (problem) throw problem;\n",
     replace: "",
-    tests: "test/unit/data-dir/restore/promote-member.test.ts",
+    tests: "test/unit/server/member/data-dir/restore/promote-member.test.ts",
   },
   {
     name: "guard-save-across-compaction",
@@ -51,7 +51,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
     file: "server/member/assembly/state-components.ts",
     find: "freeBytes(folder.wal)",
     replace: "freeBytes(folder.root)",
-    tests: "test/simulation/cluster/absent-member.test.ts",
+    tests: "test/simulation/server/member/absent-member.test.ts",
   },
   {
     name: "guard-report-unsynced-index",
@@ -59,7 +59,7 @@ export const GUARD_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/older-copy-guard.ts",
     find: "raft.stableIndex, ",
     replace: "",
-    tests: "test/unit/consensus/safeguards/older-copy-guard.test.ts",
+    tests: "test/unit/server/consensus/driver/safeguards/older-copy-guard.test.ts",
   },
   {
     name: "guard-second-primary",

@@ -8,7 +8,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/state/lease/lessor.ts",
     find: "    for (const lease of due) lease.expiryMs = -Infinity;\n",
     replace: "",
-    tests: "test/unit/replica/lease-promotion.test.ts",
+    tests: "test/unit/server/member/tasks/lease-promotion.test.ts",
   },
   {
     name: "renewal-ends-extension",
@@ -16,7 +16,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/state/lease/lessor.ts",
     find: "Math.max(nowMs, Math.min(expiryMs - lease.ttlSeconds * 1000, this.#extensionEndMs))",
     replace: "nowMs",
-    tests: "test/unit/lease/lessor.test.ts",
+    tests: "test/unit/server/state/lease/lessor.test.ts",
   },
   {
     name: "renewal-keeps-old-expiry",
@@ -24,7 +24,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/state/lease/lessor.ts",
     find: "1000;\n    this.#expiries.schedule(lease, lease.expiryMs);",
     replace: "1000;\n    if (!this.#expiries.isScheduled(lease)) this.#expiries.schedule(lease, lease.expiryMs);",
-    tests: "test/unit/lease/lessor.test.ts",
+    tests: "test/unit/server/state/lease/lessor.test.ts",
   },
   {
     name: "expire-without-postponement",
@@ -32,7 +32,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/state/lease/lessor.ts",
     find: "takeDue(nowMs - this.#pausedMs,",
     replace: "takeDue(nowMs,",
-    tests: "test/unit/lease/lessor.test.ts",
+    tests: "test/unit/server/state/lease/lessor.test.ts",
   },
   {
     name: "keep-expiries-of-earlier-term",
@@ -40,7 +40,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/state/lease/lessor.ts",
     find: "    this.#expiries.unscheduleAll();\n",
     replace: "",
-    tests: "test/unit/lease/lessor.test.ts",
+    tests: "test/unit/server/state/lease/lessor.test.ts",
   },
   {
     name: "overlook-pending-checkpoint",
@@ -48,7 +48,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/state/lease/lessor.ts",
     find: " || this.#pendingCheckpoints.has(id)",
     replace: "",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "keep-checkpoint",
@@ -56,7 +56,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-requests.ts",
     find: "await this.#clearCheckpoint(id);",
     replace: "void this.#clearCheckpoint(id);",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "extend-by-one-timeout",
@@ -64,7 +64,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-expiry.ts",
     find: "hasHadPeer ? HANDOVER_ELECTION_TIMEOUTS : 1",
     replace: "1",
-    tests: "test/unit/replica/lease-promotion.test.ts",
+    tests: "test/unit/server/member/tasks/lease-promotion.test.ts",
   },
   {
     name: "forget-removed-predecessor",
@@ -72,7 +72,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-expiry.ts",
     find: " + membership.removedIds.length",
     replace: "",
-    tests: "test/unit/replica/lease-promotion.test.ts",
+    tests: "test/unit/server/member/tasks/lease-promotion.test.ts",
   },
   {
     name: "stay-primary",
@@ -80,7 +80,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-expiry.ts",
     find: "    leadership.onChange(() => replica.machine.lessor.demote());\n",
     replace: "",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "revoke-in-any-term",
@@ -88,7 +88,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-expiry.ts",
     find: "{ ID: id } }, caller, context);",
     replace: "{ ID: id } }, caller);",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "expire-after-pause",
@@ -96,7 +96,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-expiry.ts",
     find: "!leadership.isConfirmedLeader || !lessor.isPrimary",
     replace: "!lessor.isPrimary",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "renew-outside-window",
@@ -104,7 +104,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-requests.ts",
     find: "ageMs < windowMs",
     replace: "ageMs < 2 * windowMs",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "renew-after-failed-confirmation",
@@ -112,7 +112,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-requests.ts",
     find: "wait();\n      return false;",
     replace: "wait();\n      return true;",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "report-missing-without-quorum",
@@ -120,7 +120,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-requests.ts",
     find: "    await catchUp();\n",
     replace: "",
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "window-starts-at-response",
@@ -128,7 +128,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/leader-confirmation.ts",
     find: "Math.max(this.#confirmedAtMs, startMs)",
     replace: "this.#nowMs()",
-    tests: "test/unit/consensus/leader-confirmation.test.ts",
+    tests: "test/unit/server/consensus/driver/leader-confirmation.test.ts",
   },
   {
     name: "window-ignores-suspension",
@@ -136,7 +136,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/leader-confirmation.ts",
     find: "    this.#suspendedMs += lengthMs - monotonicMs;\n",
     replace: "",
-    tests: "test/unit/consensus/leader-confirmation.test.ts",
+    tests: "test/unit/server/consensus/driver/leader-confirmation.test.ts",
   },
   {
     name: "confirm-across-pause",
@@ -144,7 +144,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/leader-confirmation.ts",
     find: "      if (overdue !== this.#overdue) continue;\n",
     replace: "",
-    tests: "test/unit/consensus/leader-confirmation.test.ts",
+    tests: "test/unit/server/consensus/driver/leader-confirmation.test.ts",
   },
   {
     name: "ride-on-earlier-batch",
@@ -153,7 +153,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     find: "      this.#byId.delete(renewal.id);\n",
     replace:
       "      const forget = () => this.#byId.delete(renewal.id);\n      renewal.result.promise.then(forget, forget);\n",
-    tests: "test/simulation/cluster/forwarded-renewals.test.ts",
+    tests: "test/simulation/server/member/forwarded-renewals.test.ts",
   },
   {
     name: "keep-checkpoint-in-batch",
@@ -161,7 +161,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/lease-requests.ts",
     find: ' || (renewal.hadCheckpoint && this.#options.hasCheckpoints)) return "left-out"',
     replace: ') return "left-out"',
-    tests: "test/unit/replica/lease-expiry.test.ts",
+    tests: "test/unit/server/member/tasks/lease-expiry.test.ts",
   },
   {
     name: "lead-before-first-entry",
@@ -169,7 +169,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/leadership.ts",
     find: " && this.#appliedTerm === this.#lastKnown?.term",
     replace: "",
-    tests: "test/unit/consensus/leadership.test.ts",
+    tests: "test/unit/server/consensus/driver/leadership.test.ts",
   },
   {
     name: "revive-work-of-earlier-term",
@@ -177,6 +177,6 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/leadership.ts",
     find: " && this.#lastKnown?.term === term",
     replace: "",
-    tests: "test/unit/consensus/leadership.test.ts",
+    tests: "test/unit/server/consensus/driver/leadership.test.ts",
   },
 ];

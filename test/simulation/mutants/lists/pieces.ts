@@ -8,7 +8,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     file: "server/member/data-dir/store/load-store.ts",
     find: "await discardUnfinishedRevision(store)",
     replace: "undefined",
-    tests: "test/simulation/cluster/pieces.test.ts",
+    tests: "test/simulation/server/member/pieces.test.ts",
   },
   {
     name: "pieces-in-snapshot",
@@ -16,7 +16,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/snapshots/record-rows.ts",
     find: "recordRange(0, options.lastRevision)",
     replace: "recordRange(0, options.lastRevision + 1)",
-    tests: "test/simulation/cluster/pieces.test.ts",
+    tests: "test/simulation/server/member/pieces.test.ts",
   },
   {
     name: "pieces-from-buffer",
@@ -24,7 +24,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/store/catch-up-pass.ts",
     find: "from <= piecedRevision && ",
     replace: "false && ",
-    tests: "test/simulation/cluster/pieces.test.ts",
+    tests: "test/simulation/server/member/pieces.test.ts",
   },
   {
     name: "pieces-keep-leases",
@@ -32,7 +32,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     file: "server/state/mvcc/write-txn.ts",
     find: "leases.get(version.sub) ?? 0n",
     replace: "0n",
-    tests: "test/unit/apply/determinism.test.ts",
+    tests: "test/unit/server/state/apply/determinism.test.ts",
   },
   {
     name: "pieces-in-one-group",
@@ -40,7 +40,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     file: "server/storage/checksums/checked-batch.ts",
     find: "operation.endsRecords === true",
     replace: "false",
-    tests: "test/unit/data-dir/store/discard-unfinished-revision.test.ts",
+    tests: "test/unit/server/storage/backend/discard-unfinished-revision.test.ts",
   },
   {
     name: "range-sees-later-changes",
@@ -48,7 +48,7 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     file: "server/state/mvcc/partial-revision.ts",
     find: "sub < this.#changeCount",
     replace: "sub <= this.#changeCount",
-    tests: "test/unit/apply/determinism.test.ts",
+    tests: "test/unit/server/state/apply/determinism.test.ts",
   },
   {
     name: "fragments-interleaved",
@@ -56,6 +56,6 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     file: "server/api/services/watch/watch-queue.ts",
     find: "if (!this.#sender.isWithinRevision) return;",
     replace: "return;",
-    tests: "test/unit/api/watch/watch-stream.test.ts",
+    tests: "test/unit/server/api/services/watch/watch-stream.test.ts",
   },
 ];

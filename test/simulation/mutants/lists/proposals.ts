@@ -8,7 +8,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/raw-node.ts",
     find: "isBoundToTerm ? this.#raft.term : 0",
     replace: "0",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "forward-without-term",
@@ -16,7 +16,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/outbox.ts",
     find: " || (message.type === MessageType.Prop && message.term !== 0)",
     replace: "",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "accept-proposal-of-older-term",
@@ -24,7 +24,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/step.ts",
     find: "message.term < raft.term && message.term !== 0",
     replace: "message.term < raft.term && message.term !== 0 && message.type !== MessageType.Prop",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "submit-without-term",
@@ -32,7 +32,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: "isBoundToTerm: true",
     replace: "isBoundToTerm: false",
-    tests: "test/unit/consensus/ready-loop-safety.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop-safety.test.ts",
   },
   {
     name: "record-earlier-term",
@@ -40,7 +40,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: "batch.settle(result, raft.basicStatus().term)",
     replace: "batch.settle(result, this.#hardState.term)",
-    tests: "test/unit/consensus/ready-loop-safety.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop-safety.test.ts",
   },
   {
     name: "propose-before-leader-change",
@@ -48,7 +48,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: "      if (raft.basicStatus().leader !== leadership.leader) this.#dispatchAll();\n",
     replace: "",
-    tests: "test/unit/consensus/ready-loop-safety.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop-safety.test.ts",
   },
   {
     name: "repeat-in-same-term",
@@ -56,7 +56,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/proposals.ts",
     find: "waiter.term >= term",
     replace: "waiter.term > term",
-    tests: "test/unit/replica/proposals.test.ts",
+    tests: "test/unit/server/member/tasks/proposals.test.ts",
   },
   {
     name: "repeat-queued-proposal",
@@ -64,7 +64,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/proposals.ts",
     find: "waiter.term === QUEUED || waiter.term >= term",
     replace: "waiter.term >= term",
-    tests: "test/unit/replica/proposals.test.ts",
+    tests: "test/unit/server/member/tasks/proposals.test.ts",
   },
   {
     name: "repeat-twice",
@@ -72,7 +72,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/proposals.ts",
     find: "      waiter.term = QUEUED;\n",
     replace: "",
-    tests: "test/unit/replica/proposals.test.ts",
+    tests: "test/unit/server/member/tasks/proposals.test.ts",
   },
   {
     name: "repeat-leader-work",
@@ -80,7 +80,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/proposals.ts",
     find: " || waiter.context.isLeaderWork === true",
     replace: "",
-    tests: "test/unit/replica/proposals.test.ts",
+    tests: "test/unit/server/member/tasks/proposals.test.ts",
   },
   {
     name: "repeat-after-snapshot",
@@ -88,7 +88,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/proposals.ts",
     find: "if (waiter.term !== QUEUED) waiter.term = UNKNOWN_TERM;",
     replace: "void waiter;",
-    tests: "test/unit/replica/proposals.test.ts",
+    tests: "test/unit/server/member/tasks/proposals.test.ts",
   },
   {
     name: "hide-snapshot-from-proposals",
@@ -96,7 +96,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/assembly/node.ts",
     find: "this.#requests.proposals.onSnapshotInstalled()",
     replace: "undefined",
-    tests: "test/unit/replica/repeated-writes.test.ts",
+    tests: "test/unit/server/member/tasks/repeated-writes.test.ts",
   },
   {
     name: "submit-refused-proposal",
@@ -104,7 +104,7 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/proposals.ts",
     find: "waiter.reject(redirection.refuse());\n      return false;",
     replace: "waiter.reject(redirection.refuse());\n      return true;",
-    tests: "test/unit/replica/repeated-writes.test.ts",
+    tests: "test/unit/server/member/tasks/repeated-writes.test.ts",
   },
   {
     name: "submit-after-deadline",
@@ -112,6 +112,6 @@ export const PROPOSAL_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/proposals.ts",
     find: "| undefined {\n    this.#rejectStaleQueued();\n",
     replace: "| undefined {\n",
-    tests: "test/unit/replica/proposals.test.ts",
+    tests: "test/unit/server/member/tasks/proposals.test.ts",
   },
 ];

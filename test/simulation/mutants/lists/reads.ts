@@ -8,7 +8,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/read-index.ts",
     find: "raft.log.possibleCommit",
     replace: "raft.log.committed",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "forget-own-announcement",
@@ -16,7 +16,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/early-commit.ts",
     find: "    raft.log.announced = index;\n",
     replace: "",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "read-before-first-commit",
@@ -24,7 +24,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/read-index.ts",
     find: "return raft.log.term(raft.log.committed) === raft.term;",
     replace: "return true;",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "read-with-any-follower",
@@ -32,7 +32,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/read-index.ts",
     find: '=== "won"',
     replace: '!== "lost"',
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "sole-incoming-voter-reads-alone",
@@ -40,7 +40,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/progress-tracker.ts",
     find: " && this.#configuration.outgoing.size === 0",
     replace: "",
-    tests: "test/unit/raft/read-index.test.ts",
+    tests: "test/unit/server/consensus/raft/read-index.test.ts",
   },
   {
     name: "confirm-later-reads",
@@ -48,7 +48,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/read-queue.ts",
     find: "this.#confirmed.set(id, count);",
     replace: "this.#confirmed.set(id, this.#count);",
-    tests: "test/unit/raft/read-index.test.ts",
+    tests: "test/unit/server/consensus/raft/read-index.test.ts",
   },
   {
     name: "trust-count-beyond-reads",
@@ -56,7 +56,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/read-queue.ts",
     find: "count <= this.#count && ",
     replace: "",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "read-response-without-term",
@@ -64,7 +64,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/read-index.ts",
     find: "MessageType.ReadIndexResp, to, index, entries });",
     replace: "MessageType.ReadIndexResp, to, index, entries, term: 0 });",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "release-uncommitted-read",
@@ -72,7 +72,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/read-index.ts",
     find: "if (logTerm === 0) raft.readStates",
     replace: "if (logTerm >= 0) raft.readStates",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "join-request-in-flight",
@@ -80,7 +80,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/read-barrier.ts",
     find: "this.#waiting.push({ resolve",
     replace: "(this.#inFlight ?? this.#waiting).push({ resolve",
-    tests: "test/unit/consensus/read-barrier.test.ts",
+    tests: "test/unit/server/consensus/driver/read-barrier.test.ts",
   },
   {
     name: "accept-response-of-earlier-batch",
@@ -88,7 +88,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/read-barrier.ts",
     find: "    this.#requestIds = new Set();\n",
     replace: "",
-    tests: "test/unit/consensus/stale-reads.test.ts",
+    tests: "test/unit/server/consensus/driver/stale-reads.test.ts",
   },
   {
     name: "read-before-apply",
@@ -96,7 +96,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/read-barrier.ts",
     find: "this.#applied.value >= index",
     replace: "this.#applied.value >= index - 1",
-    tests: "test/unit/consensus/stale-reads.test.ts",
+    tests: "test/unit/server/consensus/driver/stale-reads.test.ts",
   },
   {
     name: "read-by-confirmation",
@@ -104,7 +104,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/raw-node.ts",
     find: "to: NO_NODE, entries: [entry] });",
     replace: 'to: NO_NODE, entries: [entry], reject: this.#raft.role === "leader" });',
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "confirm-by-client-read",
@@ -112,6 +112,6 @@ export const READ_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/leader-confirmation.ts",
     find: "if (context.length !== 9 || context[0] !== CONTEXT_PREFIX) return false;",
     replace: "if (context.length < 8) return false;",
-    tests: "test/unit/consensus/leader-confirmation.test.ts",
+    tests: "test/unit/server/consensus/driver/leader-confirmation.test.ts",
   },
 ];

@@ -8,7 +8,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/state/cluster/switchover.ts",
     find: "if (number <= switchovers)",
     replace: "if (number < switchovers)",
-    tests: "test/unit/cluster/membership.test.ts",
+    tests: "test/unit/server/state/cluster/membership.test.ts",
   },
   {
     name: "standby-forget-number",
@@ -16,7 +16,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/state/cluster/membership.ts",
     find: "this.#switchovers = Number(text)",
     replace: "this.#switchovers = 0",
-    tests: "test/simulation/cluster/standby.test.ts",
+    tests: "test/simulation/server/member/standby.test.ts",
   },
   {
     name: "standby-other-members",
@@ -24,7 +24,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/state/cluster/switchover.ts",
     find: "if (!isCurrent || changes.length !== members.length)",
     replace: "if (false)",
-    tests: "test/unit/cluster/membership.test.ts",
+    tests: "test/unit/server/state/cluster/membership.test.ts",
   },
   {
     name: "standby-promote-one",
@@ -32,7 +32,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/state/cluster/conf-change-plan.ts",
     find: "!member.isLearner || member.isStandby",
     replace: "!member.isLearner",
-    tests: "test/unit/cluster/membership.test.ts",
+    tests: "test/unit/server/state/cluster/membership.test.ts",
   },
   {
     name: "standby-lagging",
@@ -40,7 +40,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/members/standby-changes.ts",
     find: "      await Promise.all(this.#peers.map((peer) => this.#checkLevel(peer)));\n",
     replace: "",
-    tests: "test/simulation/cluster/standby.test.ts",
+    tests: "test/simulation/server/member/standby.test.ts",
   },
   {
     name: "standby-other-data",
@@ -48,7 +48,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/members/standby-changes.ts",
     find: " prepare: () => this.#checkHashes(),",
     replace: "",
-    tests: "test/simulation/cluster/standby.test.ts",
+    tests: "test/simulation/server/member/standby.test.ts",
   },
   {
     name: "standby-unrecorded",
@@ -56,7 +56,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/member/assembly/state-components.ts",
     find: "let isStandbyRecorded = false",
     replace: "let isStandbyRecorded = true",
-    tests: "test/simulation/cluster/standby.test.ts",
+    tests: "test/simulation/server/member/standby.test.ts",
   },
   {
     name: "standby-any-leader",
@@ -64,7 +64,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "if (!isDeposed) this.#afterComparison(from, term, () => deliver(message));",
     replace: "deliver(message);",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-same-process",
@@ -72,7 +72,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "    if (this.#acceptedLeader?.id === peer) this.#acceptedLeader = undefined;\n",
     replace: "",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-any-snapshot",
@@ -80,7 +80,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "conflicts(own.terms, own.commit, terms)",
     replace: "false",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-any-removal",
@@ -88,7 +88,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/standby-guard.ts",
     find: "if (this.#isActive) this.#afterComparison(reporter, undefined, accept);",
     replace: "if (this.#isActive) accept();",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-no-fingerprint",
@@ -96,7 +96,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/lib/base/term-history.ts",
     find: "a.fingerprint !== b.fingerprint",
     replace: "false",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-snapshot-without-terms",
@@ -104,7 +104,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/snapshots/snapshot-installer.ts",
     find: ", ...termRows(metadata.terms)",
     replace: "",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-forget-divergence",
@@ -112,7 +112,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/member/data-dir/recover.ts",
     find: "new DivergenceMarker(options, await hasDivergenceMarker(disk, folder))",
     replace: "new DivergenceMarker(options, false)",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-lagging-voter",
@@ -120,7 +120,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/history-verdict.ts",
     find: "if (voters.every(([id, peer]) => peer?.memberId",
     replace: "if (voters.some(([id, peer]) => peer?.memberId",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-deposed-leader",
@@ -128,7 +128,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/history-verdict.ts",
     find: "Math.min(peer.commit, peer.terms.lastIndex)",
     replace: "peer.terms.lastIndex",
-    tests: "test/unit/base/term-history.test.ts",
+    tests: "test/unit/server/lib/base/term-history.test.ts",
   },
   {
     name: "standby-etcd-joins",
@@ -136,7 +136,7 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/peer-messages.ts",
     find: "if (!etcdPeers.shouldDrop(message.from)) ",
     replace: "",
-    tests: "test/simulation/cluster/divergence.test.ts",
+    tests: "test/simulation/server/member/divergence.test.ts",
   },
   {
     name: "standby-stops-primary",
@@ -144,6 +144,6 @@ export const STANDBY_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/safeguards/older-copy-guard.ts",
     find: " && !isPeerStandby",
     replace: "",
-    tests: "test/unit/consensus/safeguards/older-copy-guard.test.ts",
+    tests: "test/unit/server/consensus/driver/safeguards/older-copy-guard.test.ts",
   },
 ];

@@ -8,7 +8,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/store/index-saver.ts",
     find: "job.isResumed || ",
     replace: "",
-    tests: "test/unit/replica/store/index-saver.test.ts",
+    tests: "test/unit/server/member/tasks/store/index-saver.test.ts",
   },
   {
     name: "skip-events-around-damage",
@@ -16,7 +16,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/store/catch-up-pass.ts",
     find: "      if (!this.#reading.has(watcher)) continue;\n",
     replace: "",
-    tests: "test/unit/replica/store/watchers.test.ts",
+    tests: "test/unit/server/member/tasks/store/watchers.test.ts",
   },
   {
     name: "repair-keeps-configuration",
@@ -24,7 +24,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: ", () => raft.skipToConfiguration(snapshot.metadata.confState)",
     replace: "",
-    tests: "test/simulation/cluster/snapshot-repair.test.ts",
+    tests: "test/simulation/server/member/snapshot-repair.test.ts",
   },
   {
     name: "trust-peer-record",
@@ -32,7 +32,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/store/record-source.ts",
     find: " || !matchesIndex(mvcc.index, revision, record)",
     replace: "",
-    tests: "test/unit/replica/store/record-source.test.ts",
+    tests: "test/unit/server/member/tasks/store/record-source.test.ts",
   },
   {
     name: "trust-peer-checksum",
@@ -40,7 +40,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/store/record-source.ts",
     find: "expectedCrc !== undefined && crc32c(record) !== expectedCrc",
     replace: "false",
-    tests: "test/unit/replica/store/record-source.test.ts",
+    tests: "test/unit/server/member/tasks/store/record-source.test.ts",
   },
   {
     name: "trust-disconnected-peer",
@@ -48,7 +48,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/store/record-source.ts",
     find: " || activeSinceMs === undefined",
     replace: "",
-    tests: "test/unit/replica/store/record-source.test.ts",
+    tests: "test/unit/server/member/tasks/store/record-source.test.ts",
   },
   {
     name: "snapshot-from-compacted-index",
@@ -56,7 +56,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/member/tasks/snapshots/record-rows.ts",
     find: "        if (!isIndexUnchanged()) throw error;\n",
     replace: "",
-    tests: "test/unit/replica/snapshots/snapshot-source.test.ts",
+    tests: "test/unit/server/member/tasks/snapshots/snapshot-source.test.ts",
   },
   {
     name: "salvage-deleted-user",
@@ -64,7 +64,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/storage/checksums/strip-checksums.ts",
     find: "!mayReturn || ",
     replace: "",
-    tests: "test/unit/host/migration/store-migration.test.ts",
+    tests: "test/unit/server/storage/leveldb/migration/store-migration.test.ts",
   },
   {
     name: "digest-ignored",
@@ -72,7 +72,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/storage/checksums/checked-scan.ts",
     find: "isChecked && (count !== this.#count || sum !== this.#sum)",
     replace: "false",
-    tests: "test/unit/checksums/checked-rows.test.ts",
+    tests: "test/unit/server/storage/checksums/checked-rows.test.ts",
   },
   {
     name: "migration-unverified",
@@ -80,6 +80,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "server/storage/leveldb/migration/store-migration.ts",
     find: "await tables.verifyRead(bounds);",
     replace: "",
-    tests: "test/unit/host/migration/store-migration.test.ts",
+    tests: "test/unit/server/storage/leveldb/migration/store-migration.test.ts",
   },
 ];

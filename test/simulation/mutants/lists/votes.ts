@@ -8,7 +8,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/quorum-majority.ts",
     find: "Math.floor(voters.size / 2) + 1",
     replace: "Math.ceil(voters.size / 2)",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "win-without-outgoing",
@@ -16,7 +16,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/quorum-joint.ts",
     find: "if (first === second) return first;",
     replace: 'if (first === second || first === "won") return first;',
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "vote-twice",
@@ -24,7 +24,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/election.ts",
     find: "(raft.vote === NO_NODE && raft.leader === NO_NODE)",
     replace: "raft.leader === NO_NODE",
-    tests: "test/unit/raft/election.test.ts",
+    tests: "test/unit/server/consensus/raft/election.test.ts",
   },
   {
     name: "forget-vote-on-step-down",
@@ -32,7 +32,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/roles.ts",
     find: "  raft.leaderCommit = 0;\n",
     replace: '  raft.leaderCommit = 0;\n  if (raft.role === "candidate") raft.vote = NO_NODE;\n',
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "forget-vote-on-restart",
@@ -40,7 +40,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/raw-node.ts",
     find: "  raft.vote = vote;\n",
     replace: "",
-    tests: "test/unit/raft/election.test.ts",
+    tests: "test/unit/server/consensus/raft/election.test.ts",
   },
   {
     name: "vote-before-sync",
@@ -49,7 +49,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     find: "if (requiresDurableState(message.type)) {",
     replace:
       "if (requiresDurableState(message.type) && (message.type !== MessageType.VoteResp || message.to === raft.id)) {",
-    tests: "test/unit/raft/unsynced-state.test.ts",
+    tests: "test/unit/server/consensus/raft/unsynced-state.test.ts",
   },
   {
     name: "vote-for-shorter-log",
@@ -57,7 +57,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/log.ts",
     find: "(end.term === other.term && end.index >= other.index)",
     replace: "end.term === other.term",
-    tests: "test/unit/raft/election.test.ts",
+    tests: "test/unit/server/consensus/raft/election.test.ts",
   },
   {
     name: "vote-for-older-log",
@@ -65,7 +65,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/log.ts",
     find: "(end.term === other.term && end.index >= other.index)",
     replace: "end.index >= other.index",
-    tests: "test/unit/raft/election.test.ts",
+    tests: "test/unit/server/consensus/raft/election.test.ts",
   },
   {
     name: "count-pre-vote-as-vote",
@@ -73,7 +73,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/candidate.ts",
     find: 'if (raft.role === "pre-candidate") countVote(raft, message);',
     replace: "countVote(raft, message);",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "keep-votes-across-terms",
@@ -81,7 +81,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/roles.ts",
     find: "  abortTransfer(raft);\n  raft.tracker.resetVotes();\n",
     replace: "  abortTransfer(raft);\n",
-    tests: "test/simulation/raft/",
+    tests: "test/simulation/server/consensus/",
   },
   {
     name: "campaign-before-change",
@@ -89,7 +89,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/election.ts",
     find: " || hasUnappliedConfChange(raft)",
     replace: "",
-    tests: "test/unit/raft/election.test.ts",
+    tests: "test/unit/server/consensus/raft/election.test.ts",
   },
   {
     name: "vote-during-lease",
@@ -97,7 +97,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/election.ts",
     find: "return raft.leader !== NO_NODE && raft.electionElapsed < raft.config.electionTicks;",
     replace: "return false;",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "vote-after-gone-leader",
@@ -105,7 +105,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/election.ts",
     find: "return !hasContext(request, LEADER_GONE_CONTEXT);",
     replace: "return false;",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "lead-without-quorum",
@@ -113,7 +113,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/leader.ts",
     find: "progress.isRecentlyActive = false;",
     replace: "progress.isRecentlyActive = true;",
-    tests: "test/unit/raft/",
+    tests: "test/unit/server/consensus/raft/",
   },
   {
     name: "win-without-own-vote",
@@ -121,7 +121,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/candidate.ts",
     find: " || !raft.tracker.hasVoted(raft.id)",
     replace: "",
-    tests: "test/unit/raft/unsynced-state.test.ts",
+    tests: "test/unit/server/consensus/raft/unsynced-state.test.ts",
   },
   {
     name: "write-vote-without-sync",
@@ -129,7 +129,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: " || hardState.vote !== this.#hardState.vote",
     replace: "",
-    tests: "test/unit/consensus/ready-loop-safety.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop-safety.test.ts",
   },
   {
     name: "write-term-without-sync",
@@ -137,7 +137,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/ready-loop.ts",
     find: "hardState.term !== this.#hardState.term || ",
     replace: "",
-    tests: "test/unit/consensus/ready-loop.test.ts",
+    tests: "test/unit/server/consensus/driver/ready-loop.test.ts",
   },
   {
     name: "commit-own-entry-on-rejection",
@@ -145,7 +145,7 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/raft/candidate.ts",
     find: "term: logTerm }",
     replace: "term: raft.log.term(commit) ?? 0 }",
-    tests: "test/unit/raft/election.test.ts",
+    tests: "test/unit/server/consensus/raft/election.test.ts",
   },
   {
     name: "fast-election-during-hold",
@@ -153,6 +153,6 @@ export const VOTE_MUTANTS: readonly Mutant[] = [
     file: "server/consensus/driver/consensus.ts",
     find: "hasFastElection && preVote && this.#mayCampaign",
     replace: "hasFastElection && preVote",
-    tests: "test/simulation/cluster/failing-leader.test.ts",
+    tests: "test/simulation/server/member/failing-leader.test.ts",
   },
 ];

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { DomainError } from "../../../server/lib/base/domain-error.ts";
-import type { Node } from "../../../server/member/assembly/node.ts";
-import { INTERNAL_CONTEXT } from "../../../server/member/tasks/proposals.ts";
-import { ignoreAnnouncements } from "../raft/ignore-announcements.ts";
+import { DomainError } from "../../../../server/lib/base/domain-error.ts";
+import type { Node } from "../../../../server/member/assembly/node.ts";
+import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { ignoreAnnouncements } from "../consensus/ignore-announcements.ts";
 import { ClusterSimulation } from "./cluster-simulation.ts";
 import { Violation } from "./history.ts";
 import type { PlantedFaults } from "./simulated-member.ts";

@@ -51,7 +51,7 @@ beforeEach(async () => {
   const contexts = [{ name: "here", context: { cluster: "c", namespace: "ns" } }];
   writeFileSync(kubeconfig, stringify({ clusters, contexts, "current-context": "here" }));
   vi.stubEnv("KUBECONFIG", kubeconfig);
-  // Without kubectl, the plugin reads the kubeconfig itself. test/conformance/kubectl tests the plugin with kubectl.
+  // Without kubectl, the plugin reads the kubeconfig itself. test/external/operator/plugin tests the plugin with kubectl.
   vi.stubEnv("PATH", tempFolder());
   vi.stubEnv("FORCE_COLOR", undefined);
   objects.create("stores", etcdBackupStore(BUCKET));

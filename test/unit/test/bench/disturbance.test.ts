@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DisturbanceMeter, parseMachineStat } from "../../bench/shared/disturbance-meter.ts";
-import { disturbanceReasons, machinePercent } from "../../bench/shared/disturbance.ts";
-import { otherProgramsCpuSeconds, parseProcess } from "../../bench/shared/other-programs.ts";
-import { SpeedProbe } from "../../bench/shared/speed-probe.ts";
+import { DisturbanceMeter, parseMachineStat } from "../../../bench/shared/disturbance-meter.ts";
+import { disturbanceReasons, machinePercent } from "../../../bench/shared/disturbance.ts";
+import { otherProgramsCpuSeconds, parseProcess } from "../../../bench/shared/other-programs.ts";
+import { SpeedProbe } from "../../../bench/shared/speed-probe.ts";
 
 const COUNTERS = { seconds: 100, cores: 2, stealSeconds: 7, otherCpuSeconds: 30 };
 

@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../server/lib/base/assert.ts";
-import { seededRandom } from "../../../server/lib/base/prng.ts";
-import { KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { median } from "../../bench/shared/summary.ts";
-import type { EtcdClient } from "../../support/clients/etcd-client.ts";
-import { FILLED_VALUE_BYTES, filledKey, fillKeys } from "../../support/clients/fill-keys.ts";
-import { parseNumber, suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
+import { must } from "../../../../../server/lib/base/assert.ts";
+import { seededRandom } from "../../../../../server/lib/base/prng.ts";
+import { KV, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { median } from "../../../shared/summary.ts";
+import type { EtcdClient } from "../../../../support/clients/etcd-client.ts";
+import { FILLED_VALUE_BYTES, filledKey, fillKeys } from "../../../../support/clients/fill-keys.ts";
+import { parseNumber, suiteCommand } from "../../../../support/harness/suite-command.ts";
+import { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
 
 const values = suiteCommand(
   "reopen-time",

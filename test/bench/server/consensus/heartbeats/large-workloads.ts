@@ -4,11 +4,11 @@ import {
   Compare_CompareTarget,
   KV,
   Maintenance,
-} from "../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";
-import { filledKey } from "../../support/clients/fill-keys.ts";
-import { mebibytes } from "../../support/processes/process-stats.ts";
-import { call, txn, type ExpensiveRequest } from "../cost/expensive-requests.ts";
+} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { bytes, type EtcdClient } from "../../../../support/clients/etcd-client.ts";
+import { filledKey } from "../../../../support/clients/fill-keys.ts";
+import { mebibytes } from "../../../../support/processes/process-stats.ts";
+import { call, txn, type ExpensiveRequest } from "../../api/cost/expensive-requests.ts";
 
 const TIMEOUT_MS = 120_000;
 const LOGINS = 300;

@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
 import { runBadCalls, type BadCallResult } from "./run-bad-calls.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 
 /** Recorded from real etcd 3.6.16. Run with RECORD=1 to regenerate it. */
-const GOLDEN = join(import.meta.dirname, "../golden/bad-input/answers.json");
+const GOLDEN = join(import.meta.dirname, "../../../../support/golden/bad-input/answers.json");
 
 function readGolden(): readonly BadCallResult[] {
   return JSON.parse(readFileSync(GOLDEN, "utf8")) as readonly BadCallResult[];

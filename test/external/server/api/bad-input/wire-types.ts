@@ -5,7 +5,7 @@ import {
   type RequestOp,
   Watch,
   WatchRequestSchema,
-} from "../../../server/lib/proto/gen/rpc_pb.js";
+} from "../../../../../server/lib/proto/gen/rpc_pb.js";
 import { pathOf, rawCall, type BadCall } from "./bad-call.ts";
 import { METHODS } from "./unknown-enums.ts";
 

@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from "node:child_process";
-import { serverOption, suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
+import { serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
+import { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
 import { programCacheFolder, CLIENT_PROGRAMS, type ClientProgram } from "./client-programs.ts";
 import { runRustSuite } from "./rust-suite.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";
@@ -11,7 +11,7 @@ const CHECKS_TIMEOUT_MS = 180_000;
 
 const options = suiteCommand(
   "clients",
-  `Runs the clients of test/conformance/clients against three members with TLS and auth, and prints one line per feature.
+  `Runs the clients of test/external/server/api/clients against three members with TLS and auth, and prints one line per feature.
 Their dependencies are downloaded and built once, and kept in the user's cache folder.`,
 )
   .addOption(serverOption())

@@ -1,17 +1,17 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { seriesValue } from "../../../operator/types/metrics-text.ts";
-import { Client } from "../../../server/client/client.ts";
+import { seriesValue } from "../../../../../operator/types/metrics-text.ts";
+import { Client } from "../../../../../server/client/client.ts";
 import {
   CompareSchema,
   TxnRequestSchema,
   WatchCreateRequest_FilterType as FilterType,
-} from "../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
-import { startEtcd } from "../../support/members/start-members.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { startEtcd } from "../../../../support/members/start-members.ts";
+import type { ClusterMember } from "../../../../support/members/cluster.ts";
 import { comparable, comparableResult } from "./comparable.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";

@@ -1,12 +1,12 @@
 import { expect } from "vitest";
-import { sampleLines } from "../../../operator/types/metrics-text.ts";
-import { Client } from "../../../server/client/client.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { bytes, text } from "../../support/storage/test-machine.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
-import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import { sampleLines } from "../../../../../operator/types/metrics-text.ts";
+import { Client } from "../../../../../server/client/client.ts";
+import { atEnd } from "../../../../support/harness/lifetime.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { bytes, text } from "../../../../support/storage/test-machine.ts";
+import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import type { ClusterMember } from "../../../../support/members/cluster.ts";
 import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
 
 /** The implementations of the member and of the two proxies in front of it. */

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { ACCESS_CHECK_MS } from "../../../server/api/proxy/leasing/leasing-session.ts";
-import type { Client } from "../../../server/client/client.ts";
-import { CompareSchema, type TxnResponse } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { forAll } from "../../support/harness/lifetime.ts";
-import { bytes, text } from "../../support/storage/test-machine.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { ACCESS_CHECK_MS } from "../../../../../server/api/proxy/leasing/leasing-session.ts";
+import type { Client } from "../../../../../server/client/client.ts";
+import { CompareSchema, type TxnResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { forAll } from "../../../../support/harness/lifetime.ts";
+import { bytes, text } from "../../../../support/storage/test-machine.ts";
+import { waitUntil } from "../../../../support/time/wait-until.ts";
 import { comparable } from "./comparable.ts";
 import {
   countMemberRequests,

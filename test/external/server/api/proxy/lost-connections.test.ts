@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../server/client/client.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { TcpProxy, type ProxiedConnection } from "../../support/network/tcp-proxy.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startEtcd } from "../../support/members/start-members.ts";
+import { Client } from "../../../../../server/client/client.ts";
+import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { TcpProxy, type ProxiedConnection } from "../../../../support/network/tcp-proxy.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { startEtcd } from "../../../../support/members/start-members.ts";
 import { startProxy } from "./running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { TestCA } from "../../support/tls/certificates.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { TestCA } from "../../../../support/tls/certificates.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 import { runToExit } from "./running-proxy.ts";
 
 const GATEWAY = ["gateway", "start"] as const;

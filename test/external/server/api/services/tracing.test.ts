@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Client } from "../../../server/client/client.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { startCluster } from "../../support/members/start-members.ts";
+import { Client } from "../../../../../server/client/client.ts";
+import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { freePorts } from "../../../../support/network/free-ports.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { startCluster } from "../../../../support/members/start-members.ts";
 import { SpanCollector, type CollectedSpan } from "./span-collector.ts";
 
 const TRACE_ID = "0af7651916cd43dd8448eb211c80319c";

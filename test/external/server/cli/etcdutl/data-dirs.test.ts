@@ -2,9 +2,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../server/client/client.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
+import { Client } from "../../../../../server/client/client.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /** Each server with its own etcdutl. */
@@ -69,7 +69,7 @@ test("defrag and migrate reject the data directory of a running member with a on
 test("a command waits for a member that stops within the timeout", async () => {
   const dataDir = tempFolder();
   const member = await startKvorum(dataDir);
-  const main = join(import.meta.dirname, "../../../server/cli/etcdutl-main.ts");
+  const main = join(import.meta.dirname, "../../../../../server/cli/etcdutl-main.ts");
   const tool = spawn(process.execPath, [main, "defrag", "--data-dir", dataDir, "--timeout=0"], { stdio: "ignore" });
   onTestFinished(() => void tool.kill());
   const exited = once(tool, "exit");

@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
-import { must } from "../../../server/lib/base/assert.ts";
-import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { filledKey } from "../../support/clients/fill-keys.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import { must } from "../../../../../server/lib/base/assert.ts";
+import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { filledKey } from "../../../../support/clients/fill-keys.ts";
+import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import type { ClusterMember } from "../../../../support/members/cluster.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { MemoryCgroup } from "../../../../support/processes/memory-cgroup.ts";
 import { convertBack, memberSites, startAt } from "./member-site.ts";
 
 const VALUE_BYTES = 6000;

@@ -3,9 +3,9 @@ import { get, type IncomingMessage } from "node:http";
 import { buffer } from "node:stream/consumers";
 import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../support/members/start-members.ts";
-import { startProxy } from "../proxy/running-proxy.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { startProxy } from "../../api/proxy/running-proxy.ts";
 
 const ENCODINGS = [
   [undefined, undefined],

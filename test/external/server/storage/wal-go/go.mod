@@ -1,4 +1,4 @@
-module kvorum.io/test/conformance/wal-go
+module kvorum.io/test/wal-go
 
 go 1.27
 

@@ -2,16 +2,16 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
-import { MembershipDriver } from "../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { startCluster } from "../../support/members/start-members.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { checkFigure } from "../../support/harness/check-figure.ts";
+import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
+import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { startCluster } from "../../../../support/members/start-members.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { checkFigure } from "../../../../support/harness/check-figure.ts";
 
 function startPausable(electionTimeoutMs: number, extraFlags: readonly string[] = [], holdFile = ""): Promise<Cluster> {
   const [node, ...args] = serverBinary("source").command;
-  const pauseHook = `${pathToFileURL(join(import.meta.dirname, "../../support/members/pause-on-signal.mjs")).href}?hold=${encodeURIComponent(holdFile)}`;
+  const pauseHook = `${pathToFileURL(join(import.meta.dirname, "../../../../support/members/pause-on-signal.mjs")).href}?hold=${encodeURIComponent(holdFile)}`;
   const binary = { name: "kvorum", isKvorum: true, command: [node, "--import", pauseHook, ...args] } as const;
   const flags = ["--heartbeat-interval=100", `--election-timeout=${String(electionTimeoutMs)}`, ...extraFlags];
   return startCluster({ binary, size: 3, flags });

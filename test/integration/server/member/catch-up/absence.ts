@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { fillKeys } from "../../support/clients/fill-keys.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
-import { WriteLoad } from "../../support/clients/write-load.ts";
-import { keepOption, parseNumber, serverOption, suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { metricSum, waitUntilLevel } from "../../support/members/follower-progress.ts";
-import { agreedLeader, transferLeadership } from "../../support/members/leadership.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { mebibytes } from "../../support/processes/process-stats.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { fillKeys } from "../../../../support/clients/fill-keys.ts";
+import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
+import { WriteLoad } from "../../../../support/clients/write-load.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
+import { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
+import { metricSum, waitUntilLevel } from "../../../../support/members/follower-progress.ts";
+import { agreedLeader, transferLeadership } from "../../../../support/members/leadership.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { mebibytes } from "../../../../support/processes/process-stats.ts";
+import { waitUntil } from "../../../../support/time/wait-until.ts";
 
 const values = suiteCommand(
   "absence",

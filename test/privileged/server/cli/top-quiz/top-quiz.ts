@@ -3,12 +3,12 @@ import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual, promisify } from "node:util";
-import { seededRandom } from "../../../server/lib/base/prng.ts";
-import { Connection } from "../../support/clients/raw-connection.ts";
-import { parseNumber, seedOption, suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
-import { Cluster } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
+import { seededRandom } from "../../../../../server/lib/base/prng.ts";
+import { Connection } from "../../../../support/clients/raw-connection.ts";
+import { parseNumber, seedOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
+import { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { Cluster } from "../../../../support/members/cluster.ts";
+import { serverBinary } from "../../../../support/members/server-binary.ts";
 import { HIDDEN_CAUSES } from "./hidden-causes.ts";
 import { fillPods, ordinaryTraffic } from "./ordinary-traffic.ts";
 
@@ -24,7 +24,7 @@ or member, in 19 of 20 runs. It must blame nothing in a healthy cluster. Needs r
   .parse()
   .opts();
 
-const KVORUM = join(import.meta.dirname, "../../../dist/bin/kvorum");
+const KVORUM = join(import.meta.dirname, "../../../../../dist/bin/kvorum");
 const verdicts = new Verdicts();
 
 await verdicts.conclude(async () => {

@@ -7,8 +7,8 @@ import {
   encodeFrame,
   Opcode,
   type WebSocketMessage,
-} from "../../../server/api/gateway/websocket-frame.ts";
-import { acceptWebSocket } from "../../../server/api/gateway/websocket.ts";
+} from "../../../../../server/api/gateway/websocket-frame.ts";
+import { acceptWebSocket } from "../../../../../server/api/gateway/websocket.ts";
 
 const MASK = Buffer.from([1, 2, 3, 4]);
 

@@ -4,8 +4,8 @@ import {
   ConfChangeType,
   EntryType,
   MessageType,
-} from "../../../server/lib/proto/raft-message.ts";
-import { makeMessage, type MessageFields } from "../../../server/consensus/raft/make-message.ts";
+} from "../../../../../server/lib/proto/raft-message.ts";
+import { makeMessage, type MessageFields } from "../../../../../server/consensus/raft/make-message.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 function setUp(): RawNodeGroup {

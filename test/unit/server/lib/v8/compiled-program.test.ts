@@ -22,7 +22,7 @@ function programFolder(): string {
  */
 function evaluate(folder: string, script: string, flags: readonly string[] = []): string {
   const start = `
-    const program = new (require("./server/host/v8/compiled-program.ts").CompiledProgram)(${JSON.stringify(folder)});
+    const program = new (require("./server/lib/v8/compiled-program.ts").CompiledProgram)(${JSON.stringify(folder)});
     const main = program.require("./main.js");
     const compiled = program.files.map(({ isCompiled }) => isCompiled).join();`;
   return execFileSync(process.execPath, [...flags, "--print", start + script], { encoding: "utf8" }).trim();

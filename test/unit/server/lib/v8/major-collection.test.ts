@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
+import { NODE_FLAGS } from "../../../../../tools/build/launcher.ts";
 
 test.each([
   ["", ""],
@@ -11,8 +11,8 @@ test.each([
 ])("an idle process frees old buffers once it reports that it has dropped them%s", (_, beforeDrop) => {
   // Without the memory reducer, nothing else starts a collection.
   const program = `
-    require("./server/host/v8/tune-collector.ts").tuneCollector();
-    const { collectDropped } = require("./server/host/v8/major-collection.ts");
+    require("./server/lib/v8/tune-collector.ts").tuneCollector();
+    const { collectDropped } = require("./server/lib/v8/major-collection.ts");
     let buffer = new ArrayBuffer(2 ** 27);
     globalThis.registry = new FinalizationRegistry(() => (console.log("freed"), process.exit()));
     registry.register(buffer, 0);
@@ -33,7 +33,7 @@ test.each([
   [256, true],
 ])("with an old generation of %i MiB, a collection starts only if it does not block: %s", (oldMib, starts) => {
   const program = `
-    const { tryStartCollection } = require("./server/host/v8/major-collection.ts");
+    const { tryStartCollection } = require("./server/lib/v8/major-collection.ts");
     globalThis.garbage = Buffer.allocUnsafeSlow(40 * 2 ** 20);
     const profiler = new (require("node:v8").GCProfiler)();
     profiler.start();

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { MemoryRelease } from "../../../../server/lib/v8/memory-release.ts";
-import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
+import { MemoryRelease } from "../../../../../server/lib/v8/memory-release.ts";
+import { NODE_FLAGS } from "../../../../../tools/build/launcher.ts";
 
 const MIB = 1024 * 1024;
 
@@ -70,8 +70,8 @@ test("memory that a release could not free causes no further one", () => {
 
 test("a process on Linux returns dead buffers that lie between live ones", () => {
   const program = `
-    const { anonymousBytes } = require("./server/host/v8/anonymous-memory.ts");
-    const release = require("./server/host/v8/memory-release.ts").processMemoryRelease();
+    const { anonymousBytes } = require("./server/lib/v8/anonymous-memory.ts");
+    const release = require("./server/lib/v8/memory-release.ts").processMemoryRelease();
     const buffers = Array.from({ length: 800 }, () => Buffer.alloc(64 * 1024, 1));
     gc();
     gc();

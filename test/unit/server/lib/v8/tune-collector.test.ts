@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { growingPercent, StreamingDetector } from "../../../../server/lib/v8/tune-collector.ts";
-import { NODE_FLAGS } from "../../../../tools/build/launcher.ts";
+import { growingPercent, StreamingDetector } from "../../../../../server/lib/v8/tune-collector.ts";
+import { NODE_FLAGS } from "../../../../../tools/build/launcher.ts";
 
 function evaluate(flags: readonly string[], program: string): string {
   return execFileSync(process.execPath, [...flags, "--eval", program], { encoding: "utf8" }).trim();
@@ -14,7 +14,7 @@ test("the launcher's Node flags do not invalidate Node's code cache", () => {
 
 test("after tuning, the main thread and workers can request a collection of the young generation", () => {
   const program = `
-    require("./server/host/v8/tune-collector.ts").tuneCollector();
+    require("./server/lib/v8/tune-collector.ts").tuneCollector();
     const collect = 'gc({ type: "minor" }); console.log("collected")';
     eval(collect);
     new (require("node:worker_threads").Worker)(collect, { eval: true });`;
@@ -56,7 +56,7 @@ test.each([
 const trace = (isOn: boolean): string =>
   evaluate(
     [...NODE_FLAGS, "--trace-incremental-marking"],
-    `const { setBufferTrigger } = require("./server/host/v8/major-collection.ts");
+    `const { setBufferTrigger } = require("./server/lib/v8/major-collection.ts");
       setBufferTrigger(false);
       setBufferTrigger(${String(isOn)});
       Array.from({ length: 200 }, () => Buffer.allocUnsafeSlow(2 ** 20));`,

@@ -5,9 +5,9 @@ import {
   dnsMembers,
   type DnsDiscoveryOptions,
   type NameResolver,
-} from "../../../server/process/discovery/dns-members.ts";
-import { parseServerUrls } from "../../../server/process/config/values/server-url.ts";
-import { silentLogger } from "../../support/network/peer-member.ts";
+} from "../../../../../server/process/discovery/dns-members.ts";
+import { parseServerUrls } from "../../../../../server/process/config/values/server-url.ts";
+import { silentLogger } from "../../../../support/network/peer-member.ts";
 
 type Records = Readonly<Record<string, readonly { readonly name: string; readonly port: number }[]>>;
 

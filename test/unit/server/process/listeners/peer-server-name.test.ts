@@ -2,15 +2,15 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { peerServerName, withServerName } from "../../../../server/process/listeners/peer-server-name.ts";
-import { parseInitialCluster } from "../../../../server/process/config/cluster/initial-cluster.ts";
-import { clientTls } from "../../../../server/security/tls/tls-files.ts";
-import { PeerClient } from "../../../../server/consensus/transport/peer-client.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { loadValid } from "../../config/load.ts";
+import { peerServerName, withServerName } from "../../../../../server/process/listeners/peer-server-name.ts";
+import { parseInitialCluster } from "../../../../../server/process/config/cluster/initial-cluster.ts";
+import { clientTls } from "../../../../../server/security/tls/tls-files.ts";
+import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
+import { TestCA } from "../../../../support/tls/certificates.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { silentLogger } from "../../../../support/network/peer-member.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { loadValid } from "../config/load.ts";
 
 const DNS = "--discovery-srv example.org";
 

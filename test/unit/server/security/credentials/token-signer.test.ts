@@ -6,9 +6,9 @@ import {
   JwtSigner,
   TokenKeyError,
   type SignedTokenOptions,
-} from "../../../../server/security/credentials/token-signer.ts";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+} from "../../../../../server/security/credentials/token-signer.ts";
+import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const TTL_MS = 300_000;
 const CLAIMS = { username: "alice", revision: 7 };

@@ -3,8 +3,8 @@ import {
   AlarmRequest_AlarmAction as Action,
   AlarmResponseSchema,
   AlarmType,
-} from "../../../server/lib/proto/gen/rpc_pb.js";
-import { TestMachine } from "../../support/storage/test-machine.ts";
+} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { TestMachine } from "../../../../support/storage/test-machine.ts";
 
 test.each([
   ["NOSPACE", [1n, 3n]],

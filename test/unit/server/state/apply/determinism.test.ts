@@ -6,9 +6,9 @@ import {
   AlarmType,
   Compare_CompareTarget as Target,
   file_rpc,
-} from "../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../support/storage/test-machine.ts";
-import type { RequestInit } from "../../support/storage/test-machine.ts";
+} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import type { RequestInit } from "../../../../support/storage/test-machine.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d").map(bytes);
 const keys = fc.record({ key, rangeEnd: fc.constantFrom("", "d", "\0").map(bytes) });

@@ -1,12 +1,12 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { COMPATIBILITIES } from "../../../server/lib/base/compatibility.ts";
+import { COMPATIBILITIES } from "../../../../../server/lib/base/compatibility.ts";
 import {
   DeleteRangeResponseSchema,
   RangeResponseSchema,
   TxnResponseSchema,
-} from "../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine, text } from "../../support/storage/test-machine.ts";
+} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
 
 const ALL = { key: bytes("a"), rangeEnd: bytes("z") };
 

@@ -4,8 +4,8 @@ import {
   isValidPermission,
   PermissionRanges,
   type RequestKeyRange,
-} from "../../../server/state/auth/permission-ranges.ts";
-import { bytes } from "../../support/storage/test-machine.ts";
+} from "../../../../../server/state/auth/permission-ranges.ts";
+import { bytes } from "../../../../support/storage/test-machine.ts";
 
 function keys(key: string, rangeEnd = ""): RequestKeyRange {
   return { key: bytes(key), rangeEnd: bytes(rangeEnd) };

@@ -1,12 +1,12 @@
 import { deepStrictEqual } from "node:assert";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { keyUnits } from "../../../server/lib/base/pace.ts";
-import { runToCompletion } from "../../../server/lib/base/slices.ts";
-import type { KeyIndex } from "../../../server/state/mvcc/key-index.ts";
-import type { KeyRange } from "../../../server/state/mvcc/key-range.ts";
-import type { KeyVersion } from "../../../server/state/mvcc/key-version.ts";
-import { TreeIndex } from "../../../server/state/mvcc/tree-index.ts";
+import { keyUnits } from "../../../../../server/lib/base/pace.ts";
+import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
+import type { KeyIndex } from "../../../../../server/state/mvcc/key-index.ts";
+import type { KeyRange } from "../../../../../server/state/mvcc/key-range.ts";
+import type { KeyVersion } from "../../../../../server/state/mvcc/key-version.ts";
+import { TreeIndex } from "../../../../../server/state/mvcc/tree-index.ts";
 
 const ALL: KeyRange = { from: "", to: undefined, isSingle: false };
 

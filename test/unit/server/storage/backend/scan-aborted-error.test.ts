@@ -3,7 +3,7 @@ import {
   retryAbortedScan,
   MAX_SCAN_ATTEMPTS,
   ScanAbortedError,
-} from "../../../server/storage/backend/scan-aborted-error.ts";
+} from "../../../../../server/storage/backend/scan-aborted-error.ts";
 
 test.each([
   [MAX_SCAN_ATTEMPTS - 1, "succeeds"],

@@ -2,9 +2,9 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../server/storage/disk/node-disk.ts";
-import { DiskError } from "../../../../server/lib/ports/disk-error.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
+import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 
@@ -83,7 +83,7 @@ test("a lock is released when its process is killed", async () => {
 });
 
 function lockInAnotherProcess(path: string, afterLock = ""): string {
-  const module = join(import.meta.dirname, "../../../../server/storage/disk/node-disk.ts");
+  const module = join(import.meta.dirname, "../../../../../server/storage/disk/node-disk.ts");
   const script = `
     import { writeSync } from "node:fs";
     import { nodeDisk } from ${JSON.stringify(module)};

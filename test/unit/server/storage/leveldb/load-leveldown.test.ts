@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ARM64_MINIMUM } from "../../../../server/storage/leveldb/load-leveldown.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { ARM64_MINIMUM } from "../../../../../server/storage/leveldb/load-leveldown.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 
 test("the error and the manual state the newest symbol versions that leveldown's arm64 binary uses", () => {
   const binary = readFileSync("node_modules/leveldown/prebuilds/linux-arm64/node.napi.armv8.node", "latin1");
@@ -23,7 +23,7 @@ test.each([
 ])("on %s, a lock fails with the cause and the remedy if leveldown does not load", (arch, remedy) => {
   const script = `Object.defineProperties(process, { platform: { value: "linux" }, arch: { value: "${arch}" } });
     process.dlopen = () => { throw new Error("a symbol is missing"); };
-    const { holdProcessLock } = await import("./server/host/disk/process-lock.ts");
+    const { holdProcessLock } = await import("./server/storage/disk/process-lock.ts");
     await holdProcessLock(process.argv[1]).catch((error) => console.log(error.message));`;
   const args = ["--input-type=module", "--eval", script, join(tempFolder(), "lock")];
   const { stdout } = spawnSync(process.execPath, args, { encoding: "utf8" });

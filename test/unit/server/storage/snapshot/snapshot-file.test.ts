@@ -1,19 +1,19 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
-import { BboltReader } from "../../../server/storage/snapshot/bbolt-reader.ts";
-import { SnapshotError } from "../../../server/storage/snapshot/snapshot-error.ts";
+import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
+import { BboltReader } from "../../../../../server/storage/snapshot/bbolt-reader.ts";
+import { SnapshotError } from "../../../../../server/storage/snapshot/snapshot-error.ts";
 import {
   hasTrailer,
   readDatabase,
   snapshotStatus,
   verifyTrailer,
-} from "../../../server/storage/snapshot/snapshot-file.ts";
-import { goldenFile, goldenPath } from "../../support/harness/golden.ts";
-import { SimulatedDisk } from "../../support/storage/simulated-disk.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../support/storage/snapshot-rows.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { appendTrailer, writeDatabase } from "../../support/storage/write-database.ts";
+} from "../../../../../server/storage/snapshot/snapshot-file.ts";
+import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
+import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { appendTrailer, writeDatabase } from "../../../../support/storage/write-database.ts";
 
 const goldens = ["empty", "keys100", "compacted", "auth", "tree3"];
 

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bucketKey } from "../../../../server/storage/backend/buckets.ts";
-import { openDiskStore } from "../../../../server/storage/store/open-store.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { recordKey, rowsOf } from "../../checksums/checked-store.ts";
+import { bucketKey } from "../../../../../server/storage/backend/buckets.ts";
+import { openDiskStore } from "../../../../../server/storage/store/open-store.ts";
+import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { recordKey, rowsOf } from "../checksums/checked-store.ts";
 
 const records = (from, length) =>
   Array.from({ length }, (_, at) => ({ key: recordKey(from + at), value: new Uint8Array(2000).fill(1) }));

@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import type { DescMethod, DescService } from "@bufbuild/protobuf";
 
-const GENERATED_FOLDER = join(import.meta.dirname, "../../../../server/lib/proto/gen");
+const GENERATED_FOLDER = join(import.meta.dirname, "../../../../../../server/lib/proto/gen");
 
 /** Returns every method of every service. It scans the generated files, so it also finds services in new files. */
 export async function serviceMethods(): Promise<readonly DescMethod[]> {

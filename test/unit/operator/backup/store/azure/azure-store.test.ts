@@ -9,7 +9,7 @@ import { openStore } from "../../../../../../operator/backup/store/open-store.ts
 import { testJobDependencies } from "../../../../../support/backup/test-job-dependencies.ts";
 import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
 
-// The tests in test/stores run the store against the Azurite emulator. These tests cover responses that Azurite never
+// The tests in test/external/operator/backup run the store against the Azurite emulator. These tests cover responses that Azurite never
 // sends.
 
 afterEach(() => {

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
-import type { NodeId } from "../../../../server/lib/base/ids.ts";
-import { IncompatiblePeers } from "../../../../server/consensus/driver/safeguards/incompatible-peers.ts";
-import type { DataMismatch } from "../../../../server/lib/ports/peer-handlers.ts";
-import { silentLogger } from "../../../support/network/peer-member.ts";
+import type { NodeId } from "../../../../../../server/lib/base/ids.ts";
+import { IncompatiblePeers } from "../../../../../../server/consensus/driver/safeguards/incompatible-peers.ts";
+import type { DataMismatch } from "../../../../../../server/lib/ports/peer-handlers.ts";
+import { silentLogger } from "../../../../../support/network/peer-member.ts";
 import { RawNodeGroup } from "../../raft/raw-node-group.ts";
 
 /**

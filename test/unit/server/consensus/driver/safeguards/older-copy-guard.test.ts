@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import type { NodeId } from "../../../../server/lib/base/ids.ts";
-import { OlderCopyGuard } from "../../../../server/consensus/driver/safeguards/older-copy-guard.ts";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../server/consensus/raft/make-message.ts";
-import { emptyLog, silentLogger } from "../../../support/network/peer-member.ts";
+import type { NodeId } from "../../../../../../server/lib/base/ids.ts";
+import { OlderCopyGuard } from "../../../../../../server/consensus/driver/safeguards/older-copy-guard.ts";
+import { MessageType } from "../../../../../../server/lib/proto/raft-message.ts";
+import { makeMessage } from "../../../../../../server/consensus/raft/make-message.ts";
+import { emptyLog, silentLogger } from "../../../../../support/network/peer-member.ts";
 import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
 
 const REPORTING_PEER = 9n;

@@ -1,9 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { stagedPaths } from "../../../../server/member/data-dir/conversion/staged-files.ts";
-import { hasConversionMarker, hasEtcdDatabase } from "../../../../server/member/data-dir/safeguards/etcd-guard.ts";
-import { DiskError, noSpaceError } from "../../../../server/lib/ports/disk-error.ts";
-import { TEST_SEED } from "../../../support/harness/test-seed.ts";
+import { seededRandom } from "../../../../../../server/lib/base/prng.ts";
+import { stagedPaths } from "../../../../../../server/member/data-dir/conversion/staged-files.ts";
+import {
+  hasConversionMarker,
+  hasEtcdDatabase,
+} from "../../../../../../server/member/data-dir/safeguards/etcd-guard.ts";
+import { DiskError, noSpaceError } from "../../../../../../server/lib/ports/disk-error.ts";
+import { TEST_SEED } from "../../../../../support/harness/test-seed.ts";
 import { ConversionHost, firstEntries, puts, type MemberData } from "./conversion-host.ts";
 
 const HARD_STATE = { term: 3, vote: 2n, commit: 8 };

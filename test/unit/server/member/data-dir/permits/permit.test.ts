@@ -4,8 +4,8 @@ import {
   parsePermit,
   parseSignedPermit,
   permitJson,
-} from "../../../../server/member/data-dir/permits/permit.ts";
-import { isSameMember, permittedMember } from "../../../../server/member/data-dir/permits/permitted-member.ts";
+} from "../../../../../../server/member/data-dir/permits/permit.ts";
+import { isSameMember, permittedMember } from "../../../../../../server/member/data-dir/permits/permitted-member.ts";
 import { ADOPT_PERMIT, JOIN_PERMIT, NEW_PERMIT } from "../permit-table.ts";
 
 /**
