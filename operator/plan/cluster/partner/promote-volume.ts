@@ -5,7 +5,7 @@ import { failingPods } from "../status/failing-pods.ts";
 import { hasAllWritesOf, runningMembers, survivors, type Survivor } from "../lifecycle/survivors.ts";
 import { act, operationFor, RETRY_MS, wait } from "../make-decision.ts";
 import { memberDamage } from "../member-damage.ts";
-import { claimAt, podAt, unhealthyPodMessage } from "../member-pod.ts";
+import { claimAt, faultsOf, podAt, unhealthyPodMessage } from "../member-pod.ts";
 import { nodeProblem } from "../node-problem.ts";
 import type { Claim, Member, Observation, Pod } from "../observation.ts";
 import { hasQuorum, voters } from "../quorum.ts";
@@ -133,15 +133,17 @@ export function prepareSeed(observation: Observation, pod: Pod): Decision | unde
   return blockPromotion(observation, name, cause, retry);
 }
 
-/** Reports a seed whose pod cannot run, while the request can still be withdrawn. */
+/** Reports a seed that refuses its data, or whose pod cannot run while the request can still be withdrawn. */
 export function reportFailingSeed(observation: Observation): Decision | undefined {
   const { cluster, replacement } = observation;
+  if (replacement?.source !== "Volume") return undefined;
   const ordinal = seedOrdinal(observation);
-  if (replacement?.source !== "Volume" || replacement.permit || !failingPods(observation).includes(ordinal))
-    return undefined;
-  if (podAt(observation, ordinal)?.isFirstCrash && !nodeProblem(observation, ordinal)) return undefined;
-  const cause = unhealthyPodMessage(observation, ordinal);
-  return blockPromotion(observation, podName(cluster.name, ordinal), cause, "get its pod running, or ");
+  const [name, pod] = [podName(cluster.name, ordinal), podAt(observation, ordinal)];
+  const release = `to give that data up, run ${deleteDiskCommand(observation, ordinal)}, `;
+  if (faultsOf(pod).refusesToStart) return blockPromotion(observation, name, "its data is damaged", release);
+  if (replacement.permit || !failingPods(observation).includes(ordinal)) return undefined;
+  if (pod?.isFirstCrash && !nodeProblem(observation, ordinal)) return undefined;
+  return blockPromotion(observation, name, unhealthyPodMessage(observation, ordinal), "get its pod running, or ");
 }
 
 function blockPromotion(observation: Observation, name: string, cause: string, retry: string): Decision {

@@ -40,11 +40,12 @@ export function isSeedLost(observation: Observation): boolean {
 }
 
 /**
- * Returns the seed's pod if its permit can be taken back. Only a site with a partner needs that, because a canceled request
- * would otherwise make a second primary at the next cut of the link.
+ * Returns the seed's pod if its permit can be taken back. A site with a partner needs that, because a canceled request would
+ * otherwise make a second primary at the next cut of the link. A promotion needs it to try another volume.
  */
 export function revocablePod(observation: Observation): Pod | undefined {
+  const { partner, replacement } = observation;
   const pod = podAt(observation, seedOrdinal(observation));
   const isWaiting = pod?.process.kind === "Waiting" && pod.process.volume === "Empty";
-  return isWaiting && observation.partner && observation.replacement?.wayBack ? pod : undefined;
+  return isWaiting && replacement?.wayBack && (partner || replacement.source === "Volume") ? pod : undefined;
 }

@@ -53,8 +53,7 @@ function permitSeed(observation: Observation, mode: GrantSeed["mode"]): Decision
   const bootstrapping = seedingOperation(observation);
   const pod = podAt(observation, seedOrdinal(observation));
   const process = pod?.process;
-  if (!pod || !process || pod.terminating || process.kind === "Unreachable")
-    return reportFailingSeed(observation) ?? waitForSeed(observation);
+  if (!pod || !process || pod.terminating || process.kind === "Unreachable") return waitForSeed(observation);
   if (process.kind === "Waiting" && process.volume !== "Owned")
     return prepareSeed(observation, pod) ?? grantPermitIfSafe(observation, pod, process.volume, mode);
   if (!permit || permit.started) return waitForSeed(observation);
@@ -116,12 +115,10 @@ function grantPermit(observation: Observation, pod: Pod, mode: GrantSeed["mode"]
 }
 
 function waitForSeed(observation: Observation): Decision {
-  const bootstrapping = seedingOperation(observation);
-  return wait(
-    "Bootstrapping",
-    unhealthyPodMessage(observation, seedOrdinal(observation)),
-    RETRY_MS.memberProcess,
-    bootstrapping,
+  const message = unhealthyPodMessage(observation, seedOrdinal(observation));
+  return (
+    reportFailingSeed(observation) ??
+    wait("Bootstrapping", message, RETRY_MS.memberProcess, seedingOperation(observation))
   );
 }
 

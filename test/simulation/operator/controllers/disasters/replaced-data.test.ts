@@ -201,6 +201,19 @@ test.each([
   expect([served(), status().voters]).toEqual([[1], 3]);
 });
 
+test.each(["Lost", "Damaged"])("if a promoted copy is %s at its first start, the next one works", async (fault) => {
+  await start(3);
+  await playUntil("Retire", "restore");
+  await play(["failSeed", "Lost"]);
+  const { history } = moves.disks("x").at(-1);
+  await playUntil("Serve", "recoverFrom", "Newest");
+  await play(["failSeed", fault]);
+  if (fault === "Damaged") await play(["releaseSeed"]);
+  expect(moves.condition("x", "RecoveryPossible").message).toContain("set spec.recovery: {member: x-2");
+  await play(["recoverFrom", "Newest"]);
+  expect([served(), status().voters]).toEqual([history, 3]);
+});
+
 test("a second member has the new data before the last former volume is backed up", async () => {
   await start(3);
   const { jobs } = course.simulation.environment;

@@ -73,6 +73,7 @@ export class ReplacementCourse extends DisasterCourse {
     await this.play("repairStores");
     await this.play("startPods", [site]);
     for (let attempt = 0; attempt < MAX_ATTEMPTS && !isDone(); attempt++) {
+      if (await this.play("releaseSeed", [site])) await this.play("withdraw", [site]);
       const isCopy = moves.condition(site, "RecoveryPossible").message.includes("a kept copy of earlier data");
       const request = [site, "Newest", isCopy ? undefined : "s"];
       if (this.#isRestoreAdvised && (await this.play("restore", [site]))) continue;

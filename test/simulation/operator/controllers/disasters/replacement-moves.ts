@@ -178,6 +178,13 @@ export class ReplacementMoves extends DisasterMoves {
     return this.#patchRecovery(name, { ...unset, ...parse(advice.replace("STORE", "s")), attempt });
   }
 
+  /** Deletes the volume of a seed that cannot be promoted, if the status says so. */
+  releaseSeed(name) {
+    const { message } = this.condition(name, "Progressing");
+    const [, ordinal] = /cannot be promoted .*"kubectl delete pvc\/data-\w+-(\d+)/.exec(message) ?? [];
+    return ordinal !== undefined && this.loseDisk(name, Number(ordinal));
+  }
+
   /** Gives up the newer data that a blocked recovery names. */
   insist(name) {
     const newer = this.#newerMember(name);
