@@ -28,6 +28,7 @@ const common = {
 export default defineConfig({
   test: {
     maxWorkers: 2,
+    reporters: ["./tools/verify/test-reporter.ts"],
     projects: [
       {
         test: {

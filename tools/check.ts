@@ -1,7 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
 import { repositoryRoot } from "./repository-root.ts";
-import { STEP_REPORTER } from "./verify/step.ts";
 
 /**
  * `npm run check`: checks types, lint rules, formatting, module layers and repository conventions. All checks run even
@@ -18,7 +17,7 @@ const STEPS: readonly (readonly [name: string, command: string, args: readonly s
   ],
   ["format", bin("prettier"), ["--check", "--log-level", "warn", "."]],
   ["layers", bin("depcruise"), ["--config", ".dependency-cruiser.cjs", "--output-type", "err", "server", "operator"]],
-  ["tidy", bin("vitest"), ["run", "--reporter=dot", STEP_REPORTER, "test/integration/tidy/"]],
+  ["tidy", bin("vitest"), ["run", "test/integration/tidy/"]],
 ];
 
 let failed = 0;

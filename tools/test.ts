@@ -6,7 +6,6 @@ import { resolvePath } from "./verify/resolve-path.ts";
 import { runDirectly } from "./verify/run-directly.ts";
 import { LONGER_PROJECT } from "./verify/test-files.ts";
 
-const TITLE_REPORTER = "./tools/verify/title-reporter.ts";
 /** Vitest accepts a line after a file's name. */
 const LINE_SUFFIX = /:\d+$/;
 
@@ -22,7 +21,7 @@ else runFiles();
 
 function runFiles(): void {
   const isHelp = args.some((argument) => argument === "--help" || argument === "-h");
-  const { filter: filters, options } = parseCLI(["vitest", "run", ...(isHelp ? [] : args)], {
+  const { filter: filters } = parseCLI(["vitest", "run", ...(isHelp ? [] : args)], {
     allowUnknownOptions: true,
   });
   const steps = filters.flatMap((filter) => {
@@ -33,9 +32,7 @@ function runFiles(): void {
   });
   const project = steps.length === 0 ? [`--project=!${LONGER_PROJECT}`] : [];
   const vitestArgs = args.map((argument) => (filters.includes(argument) ? fromRoot(argument) : argument));
-  const reporters =
-    options.testNamePattern && !options.reporter ? ["--reporter=default", `--reporter=${TITLE_REPORTER}`] : [];
-  runDirectly(["vitest", "run", ...project, ...reporters, ...vitestArgs], [...new Set(steps)]);
+  runDirectly(["vitest", "run", ...project, ...vitestArgs], [...new Set(steps)]);
 }
 
 /** npm runs this program in the repository's root, and passes the user's folder in INIT_CWD. */

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { Argument, Command } from "commander";
+import { Command } from "commander";
 import { parseNumber } from "../test/support/harness/suite-command.ts";
 import { cacheFolder } from "./cache-folder.ts";
 import { repositoryRoot } from "./repository-root.ts";
@@ -7,57 +7,50 @@ import { readMeasuredSeconds } from "./verify/measured-seconds.ts";
 import { runDirectly } from "./verify/run-directly.ts";
 import { runSteps } from "./verify/run-steps.ts";
 import type { Step } from "./verify/step.ts";
-import { describeTotal, stepsTable } from "./verify/steps-table.ts";
+import { stepsTable } from "./verify/steps-table.ts";
 import { ON_DEMAND_STEPS } from "./verify/steps/on-demand.ts";
-import { findStep, resultNames, STEPS, TIERS, type Tier } from "./verify/tiers.ts";
+import { findStep, resultNames, STEPS, LISTS } from "./verify/lists.ts";
 import { resultsTable } from "./verify/results-table.ts";
 import { isNamedBy, selectSteps } from "./verify/select-steps.ts";
 import { appendResult, commitsSince, countingResults, currentConditions, readResults } from "./verify/step-results.ts";
 
 const RESULTS_FILE = join(cacheFolder(), "step-results.jsonl");
-/** These tiers take hours, so they leave out the steps that have passed on HEAD. */
-const RESUMING_TIERS: readonly Tier[] = ["nightly", "prerelease", "verify"];
 
 interface Flags {
   readonly list?: true;
   readonly status?: true;
   readonly since?: string;
-  readonly again?: true;
   readonly skip?: string;
   readonly budget?: number;
 }
 
-const program = new Command("node tools/tier.ts")
-  .description(`Runs a tier, which is a list of test steps, and records each result in ${RESULTS_FILE}.`)
-  .addArgument(new Argument("<tier>").choices(Object.keys(TIERS)))
-  .argument("[steps...]", "run only these steps and the build; scenarios/NAME is one scenario")
+const program = new Command("npm run verify --")
+  .description(
+    `Runs test steps, and records each result in ${RESULTS_FILE}. A long list leaves out the steps that have passed on HEAD.`,
+  )
+  .argument("[names...]", `a list (${Object.keys(LISTS).join(", ")}), or steps; scenarios/NAME is one scenario`)
   .option("--list", "list each step's purpose, needs and duration")
   .option("--status", "print the latest result of each step, and run nothing")
   .option("--since <commit>", "leave out the steps that have passed on this commit or a later one")
-  .option("--again", `in ${RESUMING_TIERS.join(", ")}: also run the steps that have passed on HEAD`)
   .option("--skip <steps>", "leave out these steps, separated by commas")
   .option("--budget <seconds>", "repeat each seeded step with new seeds for this long", parseNumber)
   .addHelpText(
     "after",
     "\nAny other argument after one step goes to its program, in place of the step's own: npm run verify -- crash --help",
   )
-  .action(async (tier: Tier, named: readonly string[], flags: Flags) => {
-    const listed = tier === "verify" ? STEPS : TIERS[tier];
-    const shown = named.length > 0 ? listed.filter(({ name }) => named.includes(name)) : listed;
-    if (flags.list) printList(shown, tier === "verify" ? RESUMING_TIERS : [tier]);
-    else await runTier(tier, named.length > 0 ? listed : TIERS[tier], named, flags);
+  .action(async (names: readonly string[], flags: Flags) => {
+    const [first = "all", ...others] = names;
+    const list = Object.entries(LISTS).find(([name]) => name === first)?.[1];
+    const [steps, named] = list ? [list, others] : [STEPS, names];
+    const shown = names.length === 0 ? STEPS : steps.filter(({ name }) => named.length === 0 || named.includes(name));
+    if (flags.list) console.log(stepsTable(shown, readMeasuredSeconds()));
+    else await runList(steps, named, flags);
   });
 
-const [, firstName = "", ...ownArgs] = process.argv.slice(2);
+const [firstName = "", ...ownArgs] = process.argv.slice(2);
 const firstStep = findStep(firstName);
 if (firstStep && isDirectRun(firstStep, ownArgs[0])) runDirectly([...firstStep.program, ...ownArgs], [firstStep]);
 else await program.parseAsync();
-
-function printList(steps: readonly Step[], tiers: readonly Tier[]): void {
-  const measured = readMeasuredSeconds();
-  console.log(stepsTable(steps, measured));
-  for (const tier of tiers) console.log(`The tier ${tier} takes ${describeTotal(TIERS[tier], measured)}.`);
-}
 
 function isDirectRun(step: Step, next: string | undefined): boolean {
   if (ON_DEMAND_STEPS.includes(step)) return true;
@@ -67,7 +60,7 @@ function isDirectRun(step: Step, next: string | undefined): boolean {
   return next === "--list" || !program.options.some(({ long }) => long === next.split("=")[0]);
 }
 
-async function runTier(tier: Tier, all: readonly Step[], named: readonly string[], flags: Flags): Promise<void> {
+async function runList(all: readonly Step[], named: readonly string[], flags: Flags): Promise<void> {
   const skipped = flags.skip?.split(",") ?? [];
   const steps = all.map((step) => ({ step: withBudget(step, flags.budget), names: resultNames(step) }));
   const names = steps.flatMap((step) => step.names);
@@ -80,7 +73,7 @@ async function runTier(tier: Tier, all: readonly Step[], named: readonly string[
   const tests = chosen.filter((name) => !setUps.includes(name));
   if (flags.status) return console.log(resultsTable(tests, readResults(RESULTS_FILE)));
   const conditions = currentConditions(repositoryRoot, process.env);
-  const resumes = RESUMING_TIERS.includes(tier) && named.length === 0 && !flags.again && !conditions.isModified;
+  const resumes = all !== LISTS.ci && named.length === 0 && !conditions.isModified;
   const since = flags.since ?? (resumes ? "HEAD" : undefined);
   const passed = since === undefined ? [] : passedSince(since, tests, conditions.switches);
   if (passed.length > 0)

@@ -103,13 +103,6 @@ jobs:
         run: |
           read -ra steps <<< "$STEPS"
           sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" npm run verify -- programs "${steps[@]}"
-      # tools/verify/save-durations.ts reads these files.
-      - if: ${{ always() }}
-        uses: actions/upload-artifact@v6
-        with:
-          name: results-${{ strategy.job-index }}-${{ github.run_attempt }}
-          path: ~/.cache/kvorum/step-results.jsonl
-          include-hidden-files: true
 
   # The run itself belongs to the commit of the workflow's branch, so the tested commit gets a status. This is a separate
   # job, so that the tested code never has a token that can write one.

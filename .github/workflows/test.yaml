@@ -1,4 +1,4 @@
-# Runs the checks, the first test tier and the long simulations for each pull request. nightly.yaml runs the rest.
+# Runs the checks, npm test and the long simulations for each pull request. nightly.yaml runs the rest.
 name: test
 
 on:
@@ -39,4 +39,4 @@ jobs:
         with:
           node-version: 26
       - run: npm ci
-      - run: npm run test:integration -- long-simulations
+      - run: npm run verify -- long-simulations

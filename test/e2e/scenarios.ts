@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { Scenario } from "./harness/scenario.ts";
 
-/** The IDs of the scenarios that `npm run test:e2e` runs. They cover the operator's core functions. */
+/** The IDs of the scenarios that `npm run verify -- e2e` runs by default. They cover the operator's core functions. */
 export const MAIN_IDS: readonly string[] = ["create", "scale", "delete-pod", "lose-disk", "backup"];
 
 /** Loads all scenarios, by ID. Each file in scenarios/ exports one as `scenario`, and the file's name is its ID. */

@@ -13,10 +13,10 @@ import { SERVER_STEPS } from "./steps/server.ts";
 import { TIMED_STEPS } from "./steps/timed.ts";
 
 const untimed = [...BASIC_STEPS, ...SERVER_STEPS, ...COMPATIBILITY_STEPS, ...OPERATOR_STEPS, ...PACKAGE_STEPS];
-const verify = [...untimed, ...longSearches(untimed), ...TIMED_STEPS];
+const all = [...untimed, ...longSearches(untimed), ...TIMED_STEPS];
 
 /** Everything that can be run by its name. */
-export const STEPS: readonly Step[] = [...verify, ...CORE_STEPS, ...ON_DEMAND_STEPS];
+export const STEPS: readonly Step[] = [...all, ...CORE_STEPS, ...ON_DEMAND_STEPS];
 
 /** Returns the step with this name, if there is one. */
 export function findStep(name: string): Step | undefined {
@@ -31,16 +31,16 @@ export function resultNames({ name, parts }: Step): readonly string[] {
 /** Lists the scenarios without a step of their own. It goes by their files, because loading them needs the npm packages. */
 function sharedScenarios(flag: string): readonly string[] {
   const files = readdirSync(join(repositoryRoot, "test/e2e/scenarios")).filter((file) => file.endsWith(".ts"));
-  const hasOwnStep = (id: string): boolean => verify.some(({ args }) => args.at(-2) === flag && args.at(-1) === id);
+  const hasOwnStep = (id: string): boolean => all.some(({ args }) => args.at(-2) === flag && args.at(-1) === id);
   return files
     .map((file) => basename(file, ".ts"))
     .filter((id) => !hasOwnStep(id))
     .toSorted();
 }
 
-/** Returns the set-up steps of `verify`, and those of its untimed steps and scenarios whose names are wanted. */
-function partOfVerify(isWanted: (name: string) => boolean): readonly Step[] {
-  return verify
+/** Returns the set-up steps, and the untimed steps and scenarios whose names are wanted. */
+function partOfAll(isWanted: (name: string) => boolean): readonly Step[] {
+  return all
     .filter(({ needs }) => !needs.includes("idle CPUs"))
     .flatMap((step) => {
       const wanted = resultNames(step).filter(isWanted);
@@ -57,26 +57,8 @@ function named(...names: readonly string[]): readonly Step[] {
   });
 }
 
-const SHORT_SUITES = ["crash-short", "catch-up-short", "fuzz-short"];
-
-/** The name of a tier. */
-export type Tier = "integration" | "compat" | "e2e" | "ci" | "nightly" | "prerelease" | "verify";
-
-/** The steps of each tier. A tier is a named selection of steps. */
-export const TIERS: Readonly<Record<Tier, readonly Step[]>> = {
-  // It needs Linux and a few common programs, but no root and no Go.
-  integration: named("build", "long-simulations", "processes", "package", "permits", "membership", ...SHORT_SUITES),
-  compat: named(
-    "build",
-    "programs",
-    "beside-etcd",
-    "crd-validation",
-    "chart",
-    "alert-rules",
-    "workflows",
-    "etcd-common",
-  ),
-  e2e: named("build", "programs", "kubernetes-smoke", "scenarios-short", "control-plane-short"),
+/** The selections of steps that `npm run verify` runs by name. It runs `all` by default. */
+export const LISTS: Readonly<Record<"ci" | "nightly" | "prerelease" | "all", readonly Step[]>> = {
   // `.ci/run` must take less than 30 minutes on two slow cores with empty caches. No step judges time, so none is retried.
   ci: named(
     "unit",
@@ -84,13 +66,15 @@ export const TIERS: Readonly<Record<Tier, readonly Step[]>> = {
     "build",
     "core-simulations",
     "core-processes",
-    ...SHORT_SUITES,
+    "crash-short",
+    "catch-up-short",
+    "fuzz-short",
     "core-programs",
     "core-beside-etcd",
     "core-scenarios",
   ),
   // It must take at most six hours on two cores.
-  nightly: partOfVerify((name) => !RELEASE_ONLY.includes(name)),
-  prerelease: partOfVerify((name) => RELEASE_ONLY.includes(name)),
-  verify,
+  nightly: partOfAll((name) => !RELEASE_ONLY.includes(name)),
+  prerelease: partOfAll((name) => RELEASE_ONLY.includes(name)),
+  all,
 };

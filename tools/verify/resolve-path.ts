@@ -3,7 +3,7 @@ import { basename, dirname, join } from "node:path";
 import { repositoryRoot } from "../repository-root.ts";
 import type { Step } from "./step.ts";
 import { listLongerFiles, listUnitFiles, matchesFilter } from "./test-files.ts";
-import { findStep, STEPS } from "./tiers.ts";
+import { findStep, STEPS } from "./lists.ts";
 
 /** What an argument of `npm test` selects. */
 export type Selection =
@@ -30,7 +30,7 @@ export function resolvePath(path: string): Selection {
   return { kind: "nothing", reason: `No test file's path contains "${path}": ${advice}.` };
 }
 
-/** Returns the first step that selects a file of the longer tiers by its path. */
+/** Returns the first step that selects a file by its path, if a plain `npm test` omits it. */
 export function stepOfFile(file: string): Step | undefined {
   return STEPS.find(({ filters }) => filters?.some((filter) => file.startsWith(filter)));
 }

@@ -57,7 +57,7 @@ export function sumOf(all: readonly Counts[]): Counts {
   };
 }
 
-/** Returns `N passed, N failed`, which is the last line of a suite and of a tier. */
+/** Returns `N passed, N failed`, which is the last line of a suite and of a list. */
 export function formatCounts({ passed, failed }: Counts): string {
   return `${String(passed)} passed, ${String(failed)} failed`;
 }

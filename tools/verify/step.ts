@@ -6,9 +6,6 @@ import { LONGER_PROJECT } from "./test-files.ts";
 /** The time for a seeded search in the nightly list. */
 const SEARCH_SECONDS = 120;
 
-/** The flag with which Vitest leaves a report. */
-export const STEP_REPORTER = "--reporter=./tools/verify/step-reporter.ts";
-
 /** What a step runs. */
 export interface Invocation {
   /** The command line without `args`. A user's own arguments follow it. */
@@ -68,10 +65,7 @@ export function unitFiles(...filters: readonly string[]): Invocation {
 }
 
 function vitest(project: string, filters: readonly string[]): Invocation {
-  return {
-    program: ["vitest", "run", `--project=${project}`, "--reporter=default", STEP_REPORTER, ...filters],
-    args: [],
-  };
+  return { program: ["vitest", "run", `--project=${project}`, ...filters], args: [] };
 }
 
 /** Sets an environment variable, given as `NAME=VALUE`. */

@@ -1,6 +1,6 @@
 import type { MeasuredSeconds } from "./measured-seconds.ts";
 import type { Step } from "./step.ts";
-import { resultNames } from "./tiers.ts";
+import { resultNames } from "./lists.ts";
 
 /** Formats each step's name, duration, purpose and needs as a line. A step with parts takes the sum of theirs. */
 export function stepsTable(steps: readonly Step[], measured: MeasuredSeconds): string {
@@ -18,11 +18,10 @@ export function stepsTable(steps: readonly Step[], measured: MeasuredSeconds): s
       .join("  ")
       .trimEnd(),
   );
-  return [
-    ...lines,
-    "",
-    'The durations are from two slow or busy cores. "?" marks a step that has not been measured.',
-  ].join("\n");
+  const total = `Together they take ${describeTotal(steps, measured)}.`;
+  return [...lines, "", `${total} The durations are from two slow or busy cores, and "?" marks a missing one.`].join(
+    "\n",
+  );
 }
 
 /** Returns the sum of the steps' durations, and the number of steps and scenarios that it lacks. */

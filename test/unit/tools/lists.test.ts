@@ -4,31 +4,27 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { readMeasuredSeconds, withOutcomes } from "../../../tools/verify/measured-seconds.ts";
-import {
-  MAX_JOB_SECONDS,
-  planNightly,
-  UNMEASURED_SCENARIO_SECONDS,
-  type NightlyJob,
-} from "../../../tools/verify/plan-nightly.ts";
+import { readMeasuredSeconds } from "../../../tools/verify/measured-seconds.ts";
 import { commandOf } from "../../../tools/verify/step.ts";
 import { RELEASE_ONLY } from "../../../tools/verify/steps/release.ts";
-import { resultNames, TIERS } from "../../../tools/verify/tiers.ts";
+import { resultNames, LISTS } from "../../../tools/verify/lists.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 
 /** GitHub's limit for one matrix. */
 const MAX_JOBS = 256;
-const verify = TIERS.verify;
+const verify = LISTS.all;
 const measured = readMeasuredSeconds();
-const outcome = (name: string, seconds: number, failed = 0) => ({ name, seconds, failed, passed: 1, missed: [] });
-const LISTS = ["nightly", "prerelease"];
+const LONG_LISTS = ["nightly", "prerelease"];
 const testNames = (steps) =>
   steps
     .filter(({ isSetUp }) => !isSetUp)
     .flatMap(resultNames)
     .toSorted();
-const allJobs = LISTS.flatMap((list) => planNightly(TIERS[list], measured));
-const secondsOf = (name) => measured[name] ?? (name.includes("/") ? UNMEASURED_SCENARIO_SECONDS : 0);
+const jobsOf = (list, cwd = repositoryRoot) =>
+  JSON.parse(execFileSync(process.execPath, ["tools/verify/nightly-jobs.ts", list], { cwd, encoding: "utf8" }));
+const allJobs = LONG_LISTS.flatMap((list) => jobsOf(list));
+/** An unmeasured scenario gets a generous guess. */
+const secondsOf = (name) => measured[name] ?? (name.includes("/") ? 15 * 60 : 0);
 const partsOf = (step) =>
   allJobs
     .flatMap(({ steps }) => steps.split(" "))
@@ -38,11 +34,11 @@ const workflowJobs = (name: string) =>
 
 test("each step and scenario of verify is in the nightly list, in the prerelease list, or timed", () => {
   const timed = verify.filter(({ needs }) => needs.includes("idle CPUs"));
-  expect(testNames([...TIERS.nightly, ...TIERS.prerelease, ...timed])).toEqual(testNames(verify));
-  expect(testNames(TIERS.prerelease)).toEqual(RELEASE_ONLY.toSorted());
+  expect(testNames([...LISTS.nightly, ...LISTS.prerelease, ...timed])).toEqual(testNames(verify));
+  expect(testNames(LISTS.prerelease)).toEqual(RELEASE_ONLY.toSorted());
 });
 
-test.each(LISTS)(
+test.each(LONG_LISTS)(
   "the workflow gets a job for each %s step whose needs a shared runner meets, before npm ci",
   (list) => {
     const folder = tempFolder();
@@ -52,14 +48,10 @@ test.each(LISTS)(
     });
     symlinkSync(join(repositoryRoot, "test"), join(folder, "test"));
     writeFileSync(join(folder, "package.json"), '{"type": "module"}');
-    const output = execFileSync(process.execPath, ["tools/verify/nightly-jobs.ts", list], {
-      cwd: folder,
-      encoding: "utf8",
-    });
-    const jobs = (JSON.parse(output) as readonly NightlyJob[]).map(({ name }) => name);
-    const omitted = TIERS[list].filter(({ name, parts }) => !jobs.includes(parts ? `${name} 1` : name));
+    const jobs = jobsOf(list, folder).map(({ name }) => name);
+    const omitted = LISTS[list].filter(({ name, parts }) => !jobs.includes(parts ? `${name} 1` : name));
     expect(omitted).toEqual(
-      TIERS[list].filter(({ isSetUp, needs }) => isSetUp === true || needs.includes("cgroup v1")),
+      LISTS[list].filter(({ isSetUp, needs }) => isSetUp === true || needs.includes("cgroup v1")),
     );
     expect(jobs).toEqual(
       expect.arrayContaining(
@@ -79,7 +71,7 @@ test("the nightly workflow installs each need of its jobs that the runner lacks"
   const installed = workflowJobs("nightly")
     .verify.steps.find(({ run }) => run?.includes("apt-get install"))
     .run.split(" ");
-  const needs = LISTS.flatMap((list) => TIERS[list])
+  const needs = LONG_LISTS.flatMap((list) => LISTS[list])
     .filter((step) => !step.needs.includes("cgroup v1"))
     .flatMap((step) => step.needs);
   expect(needs.filter((need) => ![...ON_THE_RUNNER, ...installed].includes(need))).toEqual([]);
@@ -112,14 +104,6 @@ test("no nightly job is expected to take more than half of its time limit", () =
   expect(2 * Math.max(...seconds)).toBeLessThanOrEqual(workflowJobs("nightly").verify["timeout-minutes"] * 60);
 });
 
-test("measured scenarios share a job if they fit, and one that fills a job runs alone", () => {
-  const fast = Object.fromEntries(verify.flatMap(resultNames).map((name) => [name, 1]));
-  const jobs = planNightly(TIERS.nightly, { ...fast, "scenarios/create": MAX_JOB_SECONDS }).filter(({ name }) =>
-    name.startsWith("scenarios "),
-  );
-  expect(jobs).toMatchObject([{ name: "scenarios 1" }, { name: "scenarios 2", steps: "scenarios/create" }]);
-});
-
 test.each([
   ["test", "test", ["check", "unit"]],
   ["test", "simulations", ["long-simulations"]],
@@ -129,21 +113,13 @@ test.each([
   expect(2 * seconds).toBeLessThanOrEqual(workflowJobs(workflow)[job]["timeout-minutes"] * 60);
 });
 
-test("a saved duration is replaced by the longest pass, and is dropped with its step", () => {
-  const outcomes = [outcome("a", 7), outcome("a", 5), outcome("b", 1, 1), outcome("other", 1)];
-  expect(withOutcomes({ a: 9, b: 8, gone: 1 }, outcomes, ["a", "b", "c"])).toEqual({ a: 7, b: 8 });
-});
-
 test("no nightly step fails on a missed figure or on a comparison with an earlier commit's speed", () => {
   const judging = verify.filter((step) => /KVORUM_JUDGE_TIME=1|--also/.test(commandOf(step).join(" ")));
   expect(new Set(judging.map(({ needs }) => needs.includes("idle CPUs")))).toEqual(new Set([true]));
 });
 
-test.each(["integration", "compat", "e2e", "ci"])(
-  "verify runs the program of every step of %s, apart from the core subsets",
-  (tier) => {
-    const programs = new Set(verify.map(({ program }) => program.join(" ")));
-    const steps = TIERS[tier]!.filter(({ name }) => !name.startsWith("core-"));
-    expect(steps.filter(({ program }) => !programs.has(program.join(" ")))).toEqual([]);
-  },
-);
+test("verify runs the program of every step of CI, apart from the core subsets", () => {
+  const programs = new Set(verify.map(({ program }) => program.join(" ")));
+  const steps = LISTS.ci.filter(({ name }) => !name.startsWith("core-"));
+  expect(steps.filter(({ program }) => !programs.has(program.join(" ")))).toEqual([]);
+});

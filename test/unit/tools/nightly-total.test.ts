@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { readMeasuredSeconds } from "../../../tools/verify/measured-seconds.ts";
-import { resultNames, TIERS } from "../../../tools/verify/tiers.ts";
+import { resultNames, LISTS } from "../../../tools/verify/lists.ts";
 
 const measured = readMeasuredSeconds();
-const names = TIERS.nightly.flatMap(resultNames);
+const names = LISTS.nightly.flatMap(resultNames);
 
 test("each nightly step and scenario has a measured duration", () => {
   expect(
     names.filter((name) => measured[name] === undefined),
-    "run these, and save their durations with tools/verify/save-durations.ts",
+    "run these, and add their seconds to tools/verify/measured-seconds.json",
   ).toEqual([]);
 });
 

@@ -4,7 +4,7 @@ import { describeUnmetNeeds } from "../../../tools/verify/needs.ts";
 import { resolvePath, stepOfFile } from "../../../tools/verify/resolve-path.ts";
 import { describeTotal, stepsTable } from "../../../tools/verify/steps-table.ts";
 import { listLongerFiles, listUnitFiles, matchesFilter } from "../../../tools/verify/test-files.ts";
-import { findStep, STEPS, TIERS } from "../../../tools/verify/tiers.ts";
+import { findStep, STEPS, LISTS } from "../../../tools/verify/lists.ts";
 
 const longerFiles = listLongerFiles();
 
@@ -24,7 +24,7 @@ test("each filter of a step selects a file, because vitest ignores one that does
 test("verify runs every test file", () => {
   const unitFiles = new Set(listUnitFiles());
   const others = globSync("test/**/*.test.ts").filter((file) => !unitFiles.has(file));
-  expect(others.filter((file) => !longerFiles.includes(file) || !TIERS.verify.includes(stepOfFile(file)))).toEqual([]);
+  expect(others.filter((file) => !longerFiles.includes(file) || !LISTS.all.includes(stepOfFile(file)))).toEqual([]);
 });
 
 test("test/integration has only folders", () => {

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { resultsTable } from "../../../tools/verify/results-table.ts";
 import { selectSteps } from "../../../tools/verify/select-steps.ts";
-import { commandOf, STEP_REPORTER } from "../../../tools/verify/step.ts";
+import { commandOf } from "../../../tools/verify/step.ts";
 import { readReport } from "../../../tools/verify/step-report.ts";
 import { appendResult, countingResults, readResults } from "../../../tools/verify/step-results.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
@@ -132,7 +132,7 @@ test.each([
   const folder = tempFolder();
   const checkFigure = join(repositoryRoot, "test/support/harness/check-figure.ts");
   writeFileSync(join(folder, "a.test.js"), `import { checkFigure } from ${JSON.stringify(checkFigure)}; ${tests}`);
-  const args = ["run", "--globals", `--root=${folder}`, STEP_REPORTER.replace("./", `${repositoryRoot}/`)];
+  const args = ["run", "--globals", `--root=${folder}`, `--reporter=${repositoryRoot}/tools/verify/test-reporter.ts`];
   expect(runStep({ name: "a", needs: [], program: ["vitest"], args }).outcomes).toMatchObject([expected]);
 });
 

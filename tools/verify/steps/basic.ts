@@ -1,4 +1,4 @@
-import { node, search, step, STEP_REPORTER, testFiles, unitFiles, type Step } from "../step.ts";
+import { node, search, step, testFiles, unitFiles, type Step } from "../step.ts";
 
 /** The build, and the tests that need no other server. */
 export const BASIC_STEPS: readonly Step[] = [
@@ -13,7 +13,7 @@ export const BASIC_STEPS: readonly Step[] = [
     isSetUp: true,
   },
   step("unit", "Unit, property and short simulation tests", [], {
-    program: ["npm", "test", "--silent", "--", "--reporter=default", STEP_REPORTER],
+    program: ["npm", "test", "--silent"],
     args: [],
   }),
   step("check", "Types, lint, format, layers and tidiness", ["git"], {

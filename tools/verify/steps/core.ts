@@ -27,7 +27,7 @@ const BESIDE_ETCD_FILES = [
   "test/external/server/storage/snapshot/snapshot.test",
 ];
 
-/** The parts of other steps that the shorter tiers have time for. `verify` runs the whole steps instead. */
+/** The parts of other steps that CI has time for. The other lists run the whole steps instead. */
 export const CORE_STEPS: readonly Step[] = [
   step(
     "core-simulations",
@@ -74,31 +74,4 @@ export const CORE_STEPS: readonly Step[] = [
     ["Linux"],
     node("test/integration/server/api/fuzz/fuzz.ts", "--cases", "10000"),
   ),
-  step(
-    "control-plane-short",
-    "A short run of control-plane",
-    ["Linux", "Kubernetes"],
-    node(
-      "test/external/server/api/control-plane/control-plane.ts",
-      "--minutes",
-      "2",
-      "--deployments",
-      "10",
-      "--rounds",
-      "4",
-    ),
-  ),
-  step(
-    "chart",
-    "The chart on the oldest and the selected Kubernetes",
-    ["Linux", "etcd", "Kubernetes"],
-    node("test/external/charts/every-kubernetes.ts"),
-  ),
-  step(
-    "alert-rules",
-    "The chart's alerts on made-up series",
-    ["Linux"],
-    node("test/external/charts/alerts/alerts.ts", "--rules-only"),
-  ),
-  step("scenarios-short", "The operator's main scenarios", ["root", "Kubernetes"], node("test/e2e/run.ts")),
 ];

@@ -22,6 +22,12 @@ export const ON_DEMAND_STEPS: readonly Step[] = [
     withRandomSeed(node("test/simulation/mutants/sample.ts", "--size", "20")),
   ),
   step(
+    "chart",
+    "The chart on the oldest and the selected Kubernetes",
+    ["Linux", "etcd", "Kubernetes"],
+    node("test/external/charts/every-kubernetes.ts"),
+  ),
+  step(
     "chart-alone",
     "The chart on the selected Kubernetes",
     ["Linux", "etcd", "Kubernetes"],

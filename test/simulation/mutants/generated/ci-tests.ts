@@ -1,5 +1,5 @@
 import { listLongerFiles, listUnitFiles, matchesFilter } from "../../../../tools/verify/test-files.ts";
-import { TIERS } from "../../../../tools/verify/tiers.ts";
+import { LISTS } from "../../../../tools/verify/lists.ts";
 
 /** It reads the sources as text, so any edit may fail it. */
 const LIST_TEST = "test/unit/tools/mutants.test.ts";
@@ -15,9 +15,9 @@ export interface CiTest {
  * would catch counts as a survivor.
  */
 export function ciTests(): readonly CiTest[] {
-  const filters = TIERS.ci.flatMap((step) => (step.name === "check" ? [] : (step.filters ?? [])));
+  const filters = LISTS.ci.flatMap((step) => (step.name === "check" ? [] : (step.filters ?? [])));
   const longerFiles = listLongerFiles().filter((file) => filters.some((filter) => matchesFilter(file, filter)));
-  const suites = TIERS.ci.filter(({ program }) => program[1].startsWith("test/integration/"));
+  const suites = LISTS.ci.filter(({ program }) => program[1].startsWith("test/integration/"));
   return [
     ...[...listUnitFiles(), ...longerFiles].filter((name) => name !== LIST_TEST).map((name) => ({ name })),
     ...suites.map(({ program: [, name], args }) => ({ name, command: [name, ...args, "--server=source-3.7"] })),

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
 import { BASELINE_COMMIT } from "../../../../tools/verify/baseline-commit.ts";
-import { TIERS } from "../../../../tools/verify/tiers.ts";
+import { LISTS } from "../../../../tools/verify/lists.ts";
 import { productionLayout } from "../../../bench/production/layout.ts";
 import { comparisonTable } from "../../../bench/shared/comparison-table.ts";
 import { earlierCommit } from "../../../bench/shared/earlier-commit.ts";
@@ -79,7 +79,7 @@ test.each([
 });
 
 test("verify runs two benchmarks beside the pinned commit, and CI runs no benchmark", () => {
-  const pinned = TIERS.verify.filter(({ args }) => args.includes(BASELINE_COMMIT));
+  const pinned = LISTS.all.filter(({ args }) => args.includes(BASELINE_COMMIT));
   expect(pinned?.map(({ name }) => name)).toEqual(["bench-production", "bench-steady"]);
-  expect(TIERS.ci.filter(({ program }) => program.includes("test/bench/bench.ts"))).toEqual([]);
+  expect(LISTS.ci.filter(({ program }) => program.includes("test/bench/bench.ts"))).toEqual([]);
 });
