@@ -68,6 +68,11 @@ export interface PodTemplate {
   readonly spec: PodSpec;
 }
 
+/** A pod or a pod template. */
+export interface PodWithEnvironment {
+  readonly spec?: { readonly containers: readonly { readonly env?: readonly { readonly name: string }[] }[] };
+}
+
 export interface PodSpec {
   readonly serviceAccountName?: string;
   readonly automountServiceAccountToken: false;

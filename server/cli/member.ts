@@ -170,8 +170,7 @@ async function superviseMember(
           compactionHold: run.compactionHold,
           holdsUntilJump: holdsUntilJump || undefined,
           operatorReport: operatorReport.current,
-          // The operator of the last release mounts a policy only if it finds this field, even an empty one.
-          policy: policy?.status ?? {},
+          policy: policy?.status,
           peerChecks: run.phase.kind === "waiting" ? checkPeers?.() : undefined,
           ...(run.phase.kind === "running" && runningReports(run.phase.node, config, freeSpace())),
         }),

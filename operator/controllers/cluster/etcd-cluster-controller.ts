@@ -16,9 +16,7 @@ import { EVENT_REASONS } from "../../types/event-reason.ts";
 import { FINALIZERS } from "../../types/names.ts";
 import { BY_CLUSTER_REF } from "../backup/backup-indexes.ts";
 import { countUnenforcedUsers } from "../user/count-unenforced-users.ts";
-import { convertStatus } from "../../plan/cluster/status/convert-status.ts";
-import { clusterObjects, observedClaim } from "./cluster-objects.ts";
-import { recordStatus } from "./steps/record-status.ts";
+import { convertCluster } from "./convert-cluster.ts";
 import { clusterSample } from "./cluster-sample.ts";
 import type { ControllerDependencies } from "../controller-dependencies.ts";
 import { executeStep } from "./steps/execute-step.ts";
@@ -86,7 +84,10 @@ export class EtcdClusterController {
     }
     if (isReleased(cached)) return this.#forget(key);
     this.#uids.set(key, cached.metadata.uid);
-    const cluster = await this.#converted(cached);
+    const cluster = await convertCluster(this.#dependencies, cached).catch((error: unknown) => {
+      if (error instanceof StepError) this.#reportFailure(cached, error.message);
+      throw error;
+    });
     const trackers = {
       refusals: this.#refusals,
       unresponsive: this.#unresponsive,
@@ -104,24 +105,6 @@ export class EtcdClusterController {
     await holdCompaction(this.#dependencies, written, observed);
     await failpoint("after-write-operation");
     return this.#execute(written, observed, decision);
-  }
-
-  /** Stores a status of an earlier format in the current one. The earlier fields go only once the new record is stored. */
-  async #converted(cluster: EtcdCluster): Promise<EtcdCluster> {
-    const dependencies = this.#dependencies;
-    const { claims } = clusterObjects(dependencies.informers, cluster);
-    const status = convertStatus(
-      cluster,
-      claims.map(({ ordinal, claim }) => observedClaim(ordinal, claim, cluster)),
-    );
-    if (!status) return cluster;
-    try {
-      const withBoth = await recordStatus({ dependencies, cluster }, { ...cluster.status, ...status });
-      return (await recordStatus(withBoth, status)).cluster;
-    } catch (error) {
-      if (error instanceof StepError) this.#reportFailure(cluster, error.message);
-      throw error;
-    }
   }
 
   #forget(key: string): undefined {

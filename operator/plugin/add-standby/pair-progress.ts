@@ -16,8 +16,7 @@ export function switchoverReadiness(primary: EtcdCluster, standby: EtcdCluster):
   const waiting = busy(primary) ?? busy(standby);
   if (waiting) return waiting;
   const [own, other] = [standby, primary].map(({ status }) => findCondition(status?.conditions, "SwitchoverPossible"));
-  // The primary's is absent or Unknown if one of the sites runs an earlier release.
-  const obstacle = own?.status === "True" && other?.status === "False" ? other : own;
+  const obstacle = own?.status === "True" ? other : own;
   if (obstacle?.status !== "True")
     return heldUp(`a switchover is not possible yet: ${obstacle?.message ?? "the roles are changing"}`);
   const message = `${standby.metadata.name} is the standby of ${primary.metadata.name}, and a switchover is possible`;

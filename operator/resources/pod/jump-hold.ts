@@ -1,5 +1,4 @@
-import type { EnvVar } from "../kubernetes-objects.ts";
-import type { PodWithEnvironment } from "./value-files.ts";
+import type { EnvVar, PodWithEnvironment } from "../kubernetes-objects.ts";
 
 /** Makes a member refuse clients for as long as its pod lasts. It is no flag, which a pinned older image would reject. */
 export const JUMP_HOLD_ENVIRONMENT: EnvVar = { name: "KVORUM_HOLD_UNTIL_JUMP", value: "on" };

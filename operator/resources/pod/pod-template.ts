@@ -30,7 +30,6 @@ import { POLICY_ENVIRONMENT, POLICY_MOUNT, policyVolume } from "./policy-mount.t
 import { CONTAINER_SECURITY, podSecurity } from "./pod-security.ts";
 import { type Quota, serverArguments } from "./server-arguments.ts";
 import { templateHash } from "../workload/template-hash.ts";
-import { VALUE_FILES_ENVIRONMENT } from "./value-files.ts";
 import { admittedPartner } from "../../types/cluster/partner-state.ts";
 import type { EtcdClusterSpec } from "../../types/cluster/etcd-cluster-spec.ts";
 import type { Settings } from "../../types/cluster/settings-schema.ts";
@@ -56,8 +55,6 @@ export interface PreservedSettings {
   readonly layout?: SecretLayout;
   /** Defaults to etcd 3.6, and to the spec's compaction and requests. */
   readonly settings?: PodSettings;
-  /** Whether the pods keep the variable that enables value files in an image before format 4. Defaults to false. */
-  readonly hasValueFilesVariable?: boolean;
   /** Whether the pods mount the ConfigMap with the policy file. Defaults to false. */
   readonly policy?: boolean;
   /** Whether the members refuse clients. Defaults to false. */
@@ -120,7 +117,6 @@ function memberContainer(cluster: EtcdCluster, platform: Platform, preserved: Pr
     command: memberCommand(cluster, platform, preserved),
     env: [
       ...POD_ENV,
-      ...(preserved.hasValueFilesVariable ? [VALUE_FILES_ENVIRONMENT] : []),
       ...(preserved.policy ? [POLICY_ENVIRONMENT] : []),
       ...(preserved.holdsUntilJump ? [JUMP_HOLD_ENVIRONMENT] : []),
       ...(sourceUrls ? [{ name: "KVORUM_CHECK_PEERS", value: sourceUrls.join(",").replaceAll("$", "$$$$") }] : []),

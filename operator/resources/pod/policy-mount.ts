@@ -1,6 +1,5 @@
 import { POLICY_FILE_KEY, POLICY_FILE_VARIABLE, policyConfigName } from "../../types/names.ts";
-import type { EnvVar, Volume, VolumeMount } from "../kubernetes-objects.ts";
-import type { PodWithEnvironment } from "./value-files.ts";
+import type { EnvVar, PodWithEnvironment, Volume, VolumeMount } from "../kubernetes-objects.ts";
 
 const VOLUME_NAME = "policy";
 const FOLDER = "/etc/kvorum/policy";

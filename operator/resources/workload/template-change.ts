@@ -12,8 +12,6 @@ import { quotaFromCommand } from "../pod/server-arguments.ts";
 import { isFromTemplate } from "./template-hash.ts";
 import { matchesTemplateSource, type RolloutCause } from "./template-source.ts";
 import { grownQuotaBytes, quotaCeilingBytes } from "../storage/volume-size.ts";
-import { memberImage } from "../pod/member-image.ts";
-import { keepsValueFilesVariable } from "../pod/value-files.ts";
 import { managedAccountName } from "./service-account.ts";
 
 /** The fields of an existing StatefulSet that concern its pod template. */
@@ -105,9 +103,6 @@ export function templateChange(
   const freshSettings = (): PreservedSettings => ({
     quota: grownBytes === undefined ? { diskBytes } : { preservedBytes: grownBytes },
     ...(settings && { settings }),
-    ...(keepsValueFilesVariable(statefulSet.spec?.template, memberImage(cluster.spec, platform)) && {
-      hasValueFilesVariable: true,
-    }),
     ...((canMountPolicy || (hasPolicyMount && hasPolicy(cluster.spec))) && { policy: true }),
     ...(holdsUntilJump && { holdsUntilJump }),
     ...(serviceAccountName !== undefined && { serviceAccountName }),

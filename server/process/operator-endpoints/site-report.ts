@@ -19,8 +19,6 @@ export interface SiteReport {
   readonly authRevision: number;
   /** The hash of the last compaction. Members with the same data have the same hash for the same `range`. */
   readonly compactionHash: { readonly range: string; readonly hash: number } | undefined;
-  /** The operator of the last release fails over in place only if it finds this. */
-  readonly canPromote: true;
 }
 
 /** Builds the field `site` of a member's identity. */
@@ -35,6 +33,5 @@ export function siteReport({ machine: { membership, auth, mvcc }, selfId }: Node
     removed: membership.removedIds.map(hexId),
     authRevision: auth.revision,
     compactionHash: last && { range: `${String(last.compactRevision)}-${String(last.revision)}`, hash: last.hash },
-    canPromote: true,
   };
 }

@@ -5,7 +5,6 @@ import type { Config } from "../config/config.ts";
 import type { Node } from "../../member/assembly/node.ts";
 import { ActivePolicy } from "../../state/policy/active-policy.ts";
 import { committedBytes } from "../../state/policy/committed-bytes.ts";
-import { LIMIT_NAMES } from "../../state/policy/policy.ts";
 import type { Logger } from "../../lib/ports/logger.ts";
 import type { Metrics } from "../../lib/ports/metrics.ts";
 import { after } from "../../lib/timers/after.ts";
@@ -28,8 +27,6 @@ export interface PolicyStatus {
   readonly committedBytes: number;
   /** Whether the policy had quotas at that time, although nothing compacts the history. */
   readonly lacksCompaction: boolean;
-  /** The operator of the last release writes a limit into the file only if it finds its name here. */
-  readonly limitNames: readonly string[];
 }
 
 /** Loads the file that --policy-file names, and keeps the member's policy up to date with it. */
@@ -77,7 +74,6 @@ export class MemberPolicy {
       error: this.#error,
       committedBytes: this.#committedBytes,
       lacksCompaction: this.#lacksCompaction,
-      limitNames: LIMIT_NAMES,
     };
   }
 

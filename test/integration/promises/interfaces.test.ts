@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { loadConfig } from "../../../server/process/config/load-config.ts";
 import { repositoryRoot } from "../../../tools/repository-root.ts";
 import { forAll } from "../../support/harness/lifetime.ts";
-import { breakingChanges, isDeliberateChange, listInterfaces, PROMISED_INTERFACES_PATH } from "./interfaces.ts";
+import { breakingChanges, listInterfaces, PROMISED_INTERFACES_PATH } from "./interfaces.ts";
 
 /**
  * The interfaces of the current build. This quick test compares them with the committed list, whereas
@@ -26,7 +26,7 @@ describe("interfaces of the last release", () => {
   test("the default mode accepts every server flag except the v2 discovery flags, which mode 3.6 accepts", () => {
     const flags = released.flatMap((line) => {
       const [, flag, value] = /^default etcd (\S+) '(.*)'$/.exec(line) ?? [];
-      return flag === undefined || isDeliberateChange(line) ? [] : [`${flag}=${String(value)}`];
+      return flag === undefined ? [] : [`${flag}=${String(value)}`];
     });
     expect(flags.length).toBeGreaterThan(100);
     expect(flags.filter((flag) => isUndefinedFlag(flag))).toEqual(["--discovery=", "--discovery-proxy="]);

@@ -6,9 +6,6 @@ import { servedInterfaces } from "./served-interfaces.ts";
 /** The interfaces of the last release, one in each line. */
 export const PROMISED_INTERFACES_PATH = join(import.meta.dirname, "interfaces.txt");
 
-/** Changes that were made on purpose. Each has an upgrade step in the changelog. */
-const DELIBERATE_CHANGES: readonly RegExp[] = [];
-
 /** Lists every interface that users can rely on in a built tree, as sorted lines. */
 export async function listInterfaces(root: string): Promise<readonly string[]> {
   const lines = [
@@ -29,9 +26,5 @@ export function breakingChanges(released: readonly string[], current: readonly s
       name !== undefined && !before.has(line) && before.has(`${path} is object`) && !/^crd [\w/]+\.status/.test(path)
     );
   });
-  return [...removed, ...newlyRequired].filter((line) => !isDeliberateChange(line));
-}
-
-export function isDeliberateChange(line: string): boolean {
-  return DELIBERATE_CHANGES.some((pattern) => pattern.test(line));
+  return [...removed, ...newlyRequired];
 }

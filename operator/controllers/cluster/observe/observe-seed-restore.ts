@@ -10,6 +10,7 @@ import type { StoredJob } from "../../backup/backup-job-outcome.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import { imageProblem } from "../../image-format.ts";
 import { BY_CLUSTER } from "../../informers.ts";
+import { ownObject } from "../../own-object.ts";
 import { observeJob } from "../../observe-job.ts";
 import { fetchSpace, spaceProblem } from "../../../plan/backup/job-space.ts";
 import type { EtcdBackupStatus } from "../../../types/backup/etcd-backup.ts";
@@ -79,15 +80,8 @@ export async function restoreJobOutcome(dependencies: ObserverDependencies, clus
   return isFromEarlierRestore && outcome.kind !== "Terminating" ? { kind: "Succeeded", result: undefined } : outcome;
 }
 
-/**
- * Returns the cluster's restore Job, unless it belongs to an earlier cluster with the same name. A stored restore may have
- * left the Job NAME-archive in its place, which holds a member's volume until it is deleted.
- */
-export function findRestoreJob(
-  { informers }: Caches,
-  { metadata: { namespace, name, uid } }: EtcdCluster,
-): StoredJob | undefined {
-  return [restoreJobName(name), `${name}-archive`]
-    .map((jobName) => informers.jobs.get(keyText({ namespace, name: jobName })))
-    .find((job) => job?.metadata.ownerReferences?.some((owner) => owner.uid === uid));
+/** Returns the cluster's restore Job, unless it belongs to an earlier cluster with the same name. */
+export function findRestoreJob({ informers }: Caches, cluster: EtcdCluster): StoredJob | undefined {
+  const { namespace, name } = cluster.metadata;
+  return ownObject(cluster, informers.jobs.get(keyText({ namespace, name: restoreJobName(name) })));
 }

@@ -80,7 +80,7 @@ function createPair(observation: Observation, partner: Partner): Decision | unde
     );
   }
   if (cluster.name < name) {
-    const remedy = `if this lasts, check that its operator runs and is upgraded, and that spec.partner of ${name} names ${cluster.name}`;
+    const remedy = `if this lasts, check that its operator runs, and that spec.partner of ${name} names ${cluster.name}`;
     const message = `waiting for ${name} to confirm that it is new: ${remedy}`;
     return currentReport(partner) ? undefined : wait("JoiningPartner", message, RETRY_MS.pod);
   }

@@ -60,7 +60,7 @@ function missingFinding(observation: Observation, partner: Partner, reason: Find
     return { status: "False", reason, message: `the operator of ${name} has stopped reporting: check that it runs` };
   const message =
     respondingPartners(partner).length > 0
-      ? `${name} has not reported as a standby: check that its operator runs, and upgrade that site`
+      ? `${name} has not reported as a standby: check that its operator runs`
       : partnerProblem(observation);
   return { status: "Unknown", reason: "PartnerUnreachable", message };
 }

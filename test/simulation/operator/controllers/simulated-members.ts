@@ -114,7 +114,7 @@ const FIELDS_OF_REPLACED_DATA = [
   "isUnreadable",
   "tornWrites",
 ];
-/** A member whose image has this string in its name holds neither clients nor compaction, as an older release. */
+/** A member whose image has this string in its name waits neither for a revision jump nor for the archive, as the last release. */
 export const IMAGE_WITHOUT_HOLD = "nohold";
 
 /**
@@ -583,8 +583,8 @@ function hasPreparedRestore({ clusterUid, disk }: PodProcess): boolean {
   return disk.preparedFor === clusterUid && disk.incarnation !== clusterUid;
 }
 
-export function holdOf({ disk, image }: PodProcess): Permit["holdsClients"] {
-  return image.includes(IMAGE_WITHOUT_HOLD) ? undefined : disk.permit?.holdsClients;
+export function holdOf({ disk }: PodProcess): Permit["holdsClients"] {
+  return disk.permit?.holdsClients;
 }
 
 interface TargetMember {

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { renderPolicyFile } from "../../../../../operator/types/cluster/policy-file.ts";
 import { POLICY_FILE_KEY, POLICY_FILE_VARIABLE } from "../../../../../operator/types/names.ts";
-import { LIMIT_NAMES } from "../../../../../server/state/policy/policy.ts";
 import { repositoryRoot } from "../../../../../tools/repository-root.ts";
 import { ManualOperator } from "../../../../support/operator/manual-operator.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
@@ -14,7 +13,7 @@ import { bootstrapPod, CLUSTER_UID, killAtEnd, podCluster } from "../../../promi
 test("a pod's identity reports the policy file that its environment names, and why a later one is rejected", async () => {
   const operator = new ManualOperator(CLUSTER_UID, () => []);
   const pod = await bootstrapPod(repositoryRoot, operator);
-  expect((await pod.identity()).policy).toEqual({});
+  expect((await pod.identity()).policy).toBeUndefined();
   await pod.server.stop();
 
   const path = join(tempFolder(), POLICY_FILE_KEY);
@@ -23,12 +22,7 @@ test("a pod's identity reports the policy file that its environment names, and w
   const command = [`${POLICY_FILE_VARIABLE}=${path}`, join(repositoryRoot, "dist/bin/kvorum")];
   const next = pod.recreated({ uid: "second", cluster: { ...podCluster(repositoryRoot, operator), command } });
   killAtEnd(next.server);
-  const loaded = {
-    checksum: hash("sha256", text),
-    committedBytes: 1024,
-    lacksCompaction: true,
-    limitNames: LIMIT_NAMES,
-  };
+  const loaded = { checksum: hash("sha256", text), committedBytes: 1024, lacksCompaction: true };
   expect((await (await next.start()).reaches("Running")).policy).toEqual(loaded);
 
   writeFileSync(path, "limits: 1".padEnd(text.length));

@@ -3,7 +3,6 @@ import { AuthStore } from "../../../../../server/state/auth/auth-store.ts";
 import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
 import { seededRandom } from "../../../../../server/lib/base/prng.ts";
 import { courseSeeds } from "../../../../support/harness/test-seed.ts";
-import { IMAGE_WITHOUT_HOLD } from "../simulated-members.ts";
 import { AccessCourse } from "./access-course.ts";
 import { copyUsers, MANUAL_USER } from "./user-moves.ts";
 
@@ -134,15 +133,6 @@ test("a restore into a new cluster is not complete while the clients are refused
   const template = { replicas: 1, storage: { size: "1Gi" }, ...AUTH_ON };
   await course.restore({ clusterName: "copy", template }, () => isHeld() && ++rounds === 20 && failing.mockRestore());
   expect(hasAuth("copy")).toBe(true);
-});
-
-test("a restore finishes with an image that cannot hold its clients, and corrects the users", async () => {
-  course = await AccessCourse.start({ image: { repository: `registry.example/${IMAGE_WITHOUT_HOLD}` } });
-  course.simulation.beforeReconcile = undefined;
-  course.objects.delete("users", "x-a");
-  await course.simulation.settle(AUTH_ON);
-  await course.restore();
-  expect([hasAuth(), course.login("x-a")]).toEqual([true, undefined]);
 });
 
 test("a restore finishes whose permit came from an operator that knew no hold", async () => {

@@ -108,7 +108,7 @@ test("the schema's message names every variable that the operator or the image s
   const reserved = message
     .match(/\b[A-Z][A-Z_]+\*?(?=,| \()/g)
     .map((name) => new RegExp(`^${name.replace("*", ".*")}$`));
-  const member = podTemplate(etcdCluster(), PLATFORM, { hasValueFilesVariable: true, policy: true }).spec;
+  const member = podTemplate(etcdCluster(), PLATFORM, { policy: true }).spec;
   const containers = [member, ...Object.values(everyPod({}, IDENTITY_STORE))].flatMap((pod) => pod.containers);
   const names = [
     ...containers.flatMap(({ env = [] }) => env.map(({ name }) => name)),

@@ -87,13 +87,3 @@ test("a cluster keeps the name of its ServiceAccount", () => {
     preserved: { serviceAccountName: "x" },
   });
 });
-
-test("the variable for value files stays in a template until its image changes, so that it restarts no pinned member", () => {
-  const cluster = etcdCluster({ ...SMALL, version: "0.1.0" });
-  const template = podTemplate(cluster, PLATFORM, { hasValueFilesVariable: true });
-  expect(template.spec.containers[0]?.env).toContainEqual({ name: "KVORUM_VALUE_FILES", value: "on" });
-  const change = (desired: typeof cluster) =>
-    templateChange(desired, UPGRADED_PLATFORM, { metadata: {}, spec: { template } }, { diskBytes: 2 * GiB });
-  expect(change(cluster).cause).toBe("None");
-  expect(change(withSpec(SMALL)).preserved).not.toHaveProperty("hasValueFilesVariable");
-});
