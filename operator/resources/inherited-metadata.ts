@@ -130,9 +130,12 @@ function add<T extends Entries>(own: T, inherited: Inherited): T {
 /** Adds the entries to a pod template, and to the claims that Kubernetes creates for its pods. */
 function addToPod({ metadata = {}, spec }: PodEntries, inherited: Inherited): PodEntries {
   const volumes = spec?.volumes?.map((volume): Volume => {
-    if (!("ephemeral" in volume)) return volume;
-    const claim = volume.ephemeral.volumeClaimTemplate;
-    return { ...volume, ephemeral: { volumeClaimTemplate: { ...claim, metadata: add(claim.metadata, inherited) } } };
+    const claim = volume.ephemeral?.volumeClaimTemplate;
+    if (!claim) return volume;
+    return {
+      ...volume,
+      ephemeral: { volumeClaimTemplate: { ...claim, metadata: add(claim.metadata ?? {}, inherited) } },
+    };
   });
   return { metadata: add(metadata, inherited), ...(spec && { spec: { ...spec, ...(volumes && { volumes }) } }) };
 }

@@ -1,17 +1,12 @@
-/** The part of an object's metadata that the operator reads. */
-export interface ObjectMeta {
+import type { V1ObjectMeta } from "@kubernetes/client-node";
+import type { JsonOf } from "./json-of.ts";
+
+/** The metadata of a stored object in a namespace. */
+export type ObjectMeta = JsonOf<V1ObjectMeta> & {
   readonly name: string;
   readonly namespace: string;
   readonly uid: string;
-  readonly generation?: number;
-  readonly resourceVersion?: string;
-  readonly creationTimestamp?: string;
-  /** Set once deletion has been requested, while finalizers still keep the object. */
-  readonly deletionTimestamp?: string;
-  readonly labels?: { readonly [key: string]: string };
-  readonly annotations?: { readonly [key: string]: string };
-  readonly finalizers?: readonly string[];
-}
+};
 
 /**
  * An object of one of Kvorum's kinds. The status may be absent until the operator has reconciled the object for the
