@@ -37,7 +37,7 @@ test.each([
   ["test/integration/server/process/start/", ["processes"]],
   ["test/external/server/state/auth/", ["beside-etcd"]],
   ["Wiped-Data-Dirs", ["processes"]],
-  // Files of the longer tiers have this word too.
+  // Files that a plain `npm test` omits have this word too.
   ["lease", []],
   ["operator/", []],
 ])("npm test -- %s has the needs of the steps %j", (path, names) => {
