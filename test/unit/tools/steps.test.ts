@@ -33,6 +33,7 @@ test("test/integration has only folders", () => {
 
 test.each([
   ["test/unit/server/consensus/raft/", []],
+  ["server/consensus/raft/", []],
   ["test/simulation/operator/controllers/standby.test.ts", ["long-simulations"]],
   ["test/integration/server/process/start/", ["processes"]],
   ["test/external/server/state/auth/", ["beside-etcd"]],
@@ -57,7 +58,7 @@ test.each([
   ["test/integration/server/api/fuzz/mutate.ts", "one of fuzz, fuzz-short"],
   ["crash-short", '"npm run verify -- crash-short"'],
   ["test/unit/rfat", "check its spelling"],
-  ["server/consensus/raft/", "name a test file"],
+  ["server/lib/ports/", "name a test file"],
 ])("npm test -- %s runs nothing, and advises: %s", (path, advice) => {
   expect(resolvePath(path).reason).toContain(advice);
 });

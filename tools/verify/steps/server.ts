@@ -19,7 +19,7 @@ export const PROCESS_NEEDS: readonly Need[] = ["Linux", "curl", "openssl", "ss",
 
 const THREAD_FILES = ["api/", "security/", "observability/", "process/reuse-port", "process/notify-ready"]
   .map((path) => `test/integration/server/${path}`)
-  .concat("test/external/server/api/gateway/", "test/external/server/state/auth/");
+  .concat("api/gateway/", "state/auth/");
 
 /** The tests of Kvorum's own processes. */
 export const SERVER_STEPS: readonly Step[] = [
