@@ -43,7 +43,7 @@ export function buildClientPackage(folder: string, flags: readonly string[] = []
   mkdirSync(folder, { recursive: true });
   compile(folder, flags);
   // The generated code is JavaScript, which the compiler does not copy.
-  cpSync(join(SERVER, "proto/gen"), join(folder, "proto/gen"), { recursive: true });
+  cpSync(join(SERVER, "lib/proto/gen"), join(folder, "lib/proto/gen"), { recursive: true });
   for (const path of globSync("**/*.d.ts", { cwd: folder })) rewriteImportExtensions(join(folder, path));
   const index = Object.entries(EXPORTS).map(([module, names]) => {
     const clause = names === "all" ? "*" : `{ ${names.join(", ")} }`;
@@ -105,8 +105,8 @@ function manifest(): Readonly<Record<string, unknown>> {
     types: "./index.d.ts",
     exports: {
       ".": { types: "./index.d.ts", default: "./index.js" },
-      "./messages": { types: "./proto/gen/rpc_pb.d.ts", default: "./proto/gen/rpc_pb.js" },
-      "./messages/kv": { types: "./proto/gen/kv_pb.d.ts", default: "./proto/gen/kv_pb.js" },
+      "./messages": { types: "./lib/proto/gen/rpc_pb.d.ts", default: "./lib/proto/gen/rpc_pb.js" },
+      "./messages/kv": { types: "./lib/proto/gen/kv_pb.d.ts", default: "./lib/proto/gen/kv_pb.js" },
       "./package.json": "./package.json",
     },
     sideEffects: false,

@@ -5,7 +5,7 @@ import { Judge } from "../../simulation/mutants/generated/judge.ts";
 import { probeEdits } from "../../simulation/mutants/generated/probe-edits.ts";
 import { applyEdits } from "../../simulation/mutants/source-copy.ts";
 
-const FILE = "server/raft/a.ts";
+const FILE = "server/consensus/raft/a.ts";
 
 function mutated(body) {
   const [head, source] = ["async function f() { ", `async function f() { ${body} }`];
