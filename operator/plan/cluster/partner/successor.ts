@@ -4,6 +4,7 @@ import { REVISION_BUMP, SUCCESSOR_BUMP } from "../../../types/restore/restored-m
 import type { Claim, Observation } from "../observation.ts";
 import { runningProcesses } from "../running-processes.ts";
 import { isPaired, partnerPrimary, respondingPartners } from "./observed-partner.ts";
+import { switchoverCount } from "./site-members.ts";
 
 /**
  * Returns the role that the partner had when it was last seen as a standby, or as this site's primary. If it was a standby
@@ -14,7 +15,9 @@ export function partnerRole(observation: Observation): Claim["partnerRole"] {
   if (replacement?.cause === "Failover") return "Primary";
   if (!partner && members) return undefined;
   if (partner && recorded.clusterId !== undefined && isPaired(observation)) {
-    if (partner.role === "Standby") return "Primary";
+    // The claims change before a switchover, because this site may be lost the moment that it becomes the primary.
+    if (partner.role === "Standby")
+      return partner.requestedSwitchover > switchoverCount(observation) ? "Standby" : "Primary";
     // Either site can fail over in the middle of a switchover.
     if (partner.role === "Switching" || partner.pods.some(({ memberId }) => memberId !== undefined)) return "Standby";
     // So can the standby of another cluster or history, which the member list lacks.

@@ -76,6 +76,11 @@ test.each([
     "Standby",
   ],
   ["a standby", observed(1, { partner: partner("Standby") }), "Primary"],
+  [
+    "a standby before its switchover",
+    observed(1, { partner: { ...partner("Standby"), requestedSwitchover: 1 } }),
+    "Standby",
+  ],
   ["a site in a switchover", observed(1, { partner: partner("Switching") }), "Standby"],
   ["a cluster that has dropped its partner", observed(1, { claims: [claim(0, FOLLOWED)] }), null],
 ])("the claims of %s record the partner's role", (_, observation, partnerRole) => {
