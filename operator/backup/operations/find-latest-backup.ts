@@ -86,7 +86,7 @@ function noBackupError(
   const uids = clusters.filter(({ latest }) => latest).map(({ uid }) => uid);
   const replaced = requested
     .flatMap(({ manifests }) => manifests.filter((manifest) => isReplacedData(manifest, manifests)))
-    .toSorted((a, b) => Date.parse(a.completedAt) - Date.parse(b.completedAt))
+    .toSorted((a, b) => Number(!a.logTrouble) - Number(!b.logTrouble) || a.revision - b.revision)
     .at(-1);
   const uidSuffix = clusterUid === undefined ? "" : ` with UID ${clusterUid}`;
   const remedy =
@@ -96,6 +96,6 @@ function noBackupError(
   const message = `no backup of EtcdCluster ${cluster} in namespace ${namespace}${uidSuffix} was found in ${description}`;
   const byKey =
     replaced &&
-    `it has only snapshots of replaced data: to restore the last one, set source.snapshot.key to ${replaced.key}`;
+    `it has only snapshots of replaced data: to restore the most advanced one, set source.snapshot.key to ${replaced.key}`;
   return new JobError("BackupNotFound", `${message}; ${byKey ?? remedy}`);
 }

@@ -18,7 +18,7 @@ import type { Refusal } from "./refusal.ts";
 import type { Upgrade } from "./lifecycle/upgrade.ts";
 import type { SourceMember, TakeOver } from "./takeover/observed-takeover.ts";
 import type { Partner } from "./partner/observed-partner.ts";
-import type { Recovery, Replacement, RestoreRequest } from "./seeding/replacement.ts";
+import type { Recovery, Replacement, RestoreRequest, SavedData } from "./seeding/replacement.ts";
 
 /**
  * The observed state of one EtcdCluster, and the only input of `plan`.
@@ -52,6 +52,7 @@ export interface Observation {
   readonly seeding?: Seeding;
   /** Set if that seeding replaces the cluster's data. */
   readonly replacement?: Replacement;
+  readonly savedData?: SavedData;
   /** `spec.recovery`. */
   readonly recovery?: Recovery;
   /** Set during a takeover, in which this cluster's members join a running etcd to replace its members. */

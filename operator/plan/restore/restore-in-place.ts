@@ -193,7 +193,9 @@ function failForMissingCluster(name: string, clusterUid: string | undefined): Re
 function restoreObstacle({ spec, status }: EtcdCluster): string | undefined {
   if (spec.paused) return "the cluster is paused; set spec.paused to false";
   if (spec.replicas === 0) return "the cluster is hibernated; set spec.replicas above 0";
-  if (replacementOf(status)) return "another restore into the cluster is in progress";
+  const { cause } = replacementOf(status) ?? {};
+  if (cause === "Restore") return "another restore into the cluster is in progress";
+  if (cause) return "a recovery is in progress; if it is blocked, remove spec.recovery";
   const ready = findCondition(status?.conditions, "Ready");
   if (ready?.reason === "RolloutBlocked" || ready?.reason === "RestoreBlocked") return ready.message;
   return status?.clusterID === undefined ? "the cluster is not bootstrapped yet" : undefined;

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { EtcdCluster } from "../../types/cluster/etcd-cluster.ts";
 import { followsPartner } from "../../types/cluster/partner-state.ts";
+import { canRollBack } from "../../types/cluster/seeding-schema.ts";
 import { findCondition } from "../../types/condition.ts";
 import { addChangeFlags, makeChange, type Change } from "../change.ts";
 import { chooseStore, STORE_HELP } from "../choose-store.ts";
@@ -42,8 +43,9 @@ export function addRecover(program: Command, open: OpenSession): void {
 
 /** Checks whether a recovery has stopped the members, and waits for a change of its request. */
 function isBlockedAfterStop({ spec, status }: EtcdCluster): boolean {
-  const { cause, phase } = status?.seeding ?? {};
-  return spec.recovery !== undefined && cause !== "Restore" && phase === "Preserve" && isBlocked(status);
+  const { cause, source, phase } = status?.seeding ?? {};
+  const isAmendable = source === "Volume" ? cause === "Recovery" && canRollBack(status?.seeding) : phase === "Preserve";
+  return spec.recovery !== undefined && cause !== "Restore" && isAmendable && isBlocked(status);
 }
 
 function isBlocked(status: EtcdCluster["status"]): boolean {
@@ -72,10 +74,16 @@ async function newRequest(session: Session, cluster: EtcdCluster, flags: Recover
 
 async function amendment(session: Session, cluster: EtcdCluster, flags: RecoveryFlags): Promise<Change> {
   const { metadata, spec, status } = cluster;
-  const store = await chooseStore(session, metadata.name, flags.store ?? spec.recovery?.storeRef?.name);
+  const isPromotion = status?.seeding?.source === "Volume";
+  if (isPromotion && flags.member === undefined)
+    throw new PluginError("the promotion of a kept copy is blocked: name the pod of another copy with --member");
+  const storeName = flags.store ?? spec.recovery?.storeRef?.name;
+  const store = isPromotion ? undefined : await chooseStore(session, metadata.name, storeName);
   const lines = [
     `The recovery of ${metadata.name} is blocked: ${findCondition(status?.conditions, "Ready")?.message ?? ""}`,
-    `This continues it, with backups in ${store}. ${describeChoice(flags)}`,
+    store === undefined
+      ? `This promotes the kept copy of ${flags.member ?? ""} instead.`
+      : `This continues it, with backups in ${store}. ${describeChoice(flags)}`,
   ];
   return { ...recoveryChange(session, cluster, flags, store), dataLossWarning: lines.join("\n") };
 }
@@ -98,7 +106,7 @@ async function withAdvice(
   if (state === "Running") return progress;
   const cluster = await session.cluster(name);
   if (state === "Done") printAftermath(session, cluster);
-  const needsAdvice = member !== undefined && isBlocked(cluster.status);
+  const needsAdvice = member !== undefined && isBlocked(cluster.status) && cluster.status?.seeding?.source !== "Volume";
   return { state, message: needsAdvice ? `${message}. ${NEWER_DATA_ADVICE}` : message };
 }
 

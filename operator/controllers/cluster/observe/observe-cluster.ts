@@ -54,6 +54,7 @@ import type { SinceTracker } from "../since-tracker.ts";
 import { desiredObjects } from "../desired-objects.ts";
 import { observePartner } from "./observe-partner.ts";
 import { observeReplacement } from "./observe-replacement.ts";
+import { observeSavedData } from "./observe-saved-data.ts";
 import { observeSettings } from "./observe-settings.ts";
 import { compacts } from "../../../types/cluster/effective-settings.ts";
 import { primaryDefaults } from "../../../plan/cluster/partner/primary-defaults.ts";
@@ -140,6 +141,7 @@ export async function observeCluster(
     members,
     ...(seedRestore && { seedRestore }),
     ...replacing,
+    savedData: observeSavedData(dependencies, cluster, objects),
     ...(takeover && { takeOver: takeover.takeOver }),
     ...(observedPartner && { partner: observedPartner.partner }),
     ...(policy && { policy }),

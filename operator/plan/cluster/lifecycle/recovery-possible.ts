@@ -19,6 +19,7 @@ import { failingPods } from "../status/failing-pods.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 import { membersToGiveUp } from "../seeding/newer-data.ts";
 import { memberPods, memberReplicas } from "../storage/kept-copies.ts";
+import { copyRemark, replacedDataAdvice } from "../storage/saved-copies.ts";
 import { areMembersResuming } from "../membership/quorum-lost.ts";
 import { seedOrdinal } from "../seeding/seed.ts";
 
@@ -115,16 +116,23 @@ function withoutSurvivor(observation: Observation, lostAt: string): Update {
   }
   const advice = `If the members' volumes cannot return, set spec.recovery: {member: ${copies[0].name}, quorumLostAt: "${lostAt}"}`;
   const sentences = [
-    ...copies.map(describeCopy),
-    "If a backup is newer, restore it in place instead",
+    ...copies.map((copy) => describeCopy(observation, copy)),
+    newerBackup(observation),
     ...blindSpot(observation),
     advice,
   ];
   return { type, status: "True", reason: "SurvivorFound", message: sentences.join(". ") };
 }
 
-function describeCopy({ name }: Pod): string {
-  return `${name} has a kept copy of earlier data; all later revisions would be lost`;
+function describeCopy(observation: Observation, { name, ordinal }: Pod): string {
+  return `${name} has a kept copy of earlier data${copyRemark(observation, ordinal)}; all later revisions would be lost`;
+}
+
+function newerBackup(observation: Observation): string {
+  const advice = replacedDataAdvice(observation);
+  return advice === undefined
+    ? "If a backup is newer, restore it in place instead"
+    : `A copy may lack writes. ${advice}`;
 }
 
 /** Returns a sentence about the other site, if that has more data than this one. */
@@ -197,7 +205,10 @@ export function withSurvivors(
       message: describeSurvivor(observation, pod, lostAt),
       ...requestFor(observation, pod),
     })),
-    ...promotableCopies(observation).map((pod) => ({ name: pod.name, message: describeCopy(pod) })),
+    ...promotableCopies(observation).map((pod) => ({
+      name: pod.name,
+      message: `${describeCopy(observation, pod)}. ${newerBackup(observation)}`,
+    })),
   ];
   const byName = new Map(ranked.map(({ name, ...survivor }, index) => [name, { rank: index + 1, ...survivor }]));
   return rows.map((row) => {
@@ -211,9 +222,10 @@ function noSurvivorMessage(observation: Observation): string {
   const problems = [...ordinals, ...ordinalsWithoutPod(observation)].map((ordinal) =>
     unhealthyPodMessage(observation, ordinal),
   );
-  return problems.length === 0
-    ? "no volume holds member data: restore a backup in place"
-    : `no member has reported its data yet. The data may still exist: ${problems.join("; ")}`;
+  if (problems.length > 0)
+    return `no member has reported its data yet. The data may still exist: ${problems.join("; ")}`;
+  const advice = replacedDataAdvice(observation);
+  return `no volume holds member data: restore a backup in place${advice === undefined ? "" : `. ${advice}`}`;
 }
 
 /**

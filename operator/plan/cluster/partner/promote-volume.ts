@@ -10,6 +10,7 @@ import { nodeProblem } from "../node-problem.ts";
 import type { Claim, Member, Observation, Pod } from "../observation.ts";
 import { hasQuorum, voters } from "../quorum.ts";
 import { earlierCopies } from "../storage/kept-copies.ts";
+import { rankCopies } from "../storage/saved-copies.ts";
 import { deleteDiskCommand } from "../volume-problem.ts";
 import { dependsOnPartner } from "./observed-partner.ts";
 import { firstRows } from "../seeding/replaced-volumes.ts";
@@ -57,7 +58,7 @@ export function promotableCopies(observation: Observation): readonly Pod[] {
     observation.claims.some((claim) => !copies.includes(claim) && mayHoldVoter(claim))
   )
     return [];
-  const pods = copies.flatMap(({ ordinal }) => podAt(observation, ordinal) ?? []);
+  const pods = rankCopies(observation, copies).flatMap(({ ordinal }) => podAt(observation, ordinal) ?? []);
   return pods.filter(({ process, terminating }) => process.kind === "Waiting" && process.former && !terminating);
 }
 

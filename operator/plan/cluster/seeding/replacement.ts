@@ -47,3 +47,11 @@ export interface MemberSnapshot {
   readonly isSource?: boolean;
   readonly message: string;
 }
+
+/** What the cluster's EtcdBackups have saved of data that no longer serves. */
+export interface SavedData {
+  /** The whole snapshot with the highest revision, if it has replaced data. A restore takes that one only by name. */
+  readonly replaced?: Pick<MemberSnapshot, "name" | "revision">;
+  /** The last backup of each volume that has one. */
+  readonly volumes: readonly Pick<MemberSnapshot, "name" | "ordinal" | "state" | "revision">[];
+}

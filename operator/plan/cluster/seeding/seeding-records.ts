@@ -76,15 +76,16 @@ export function rolledBackStatus({ seeding, life, pendingAccess, ...rest }: Etcd
   return { ...rest, ...must(seeding?.wayBack), ...(pendingAccess && pendingAccess.life !== life && { pendingAccess }) };
 }
 
-/** Returns the status of a replacement that has ended, which says where the replaced data is. */
+/**
+ * Returns the status of a replacement that has ended, which says where the replaced data is. The promotion of a kept copy
+ * saves nothing, so the earlier record stays: its backup may have writes that the copy lacks.
+ */
 export function endedStatus(
-  { seeding, oldCopyUID: _oldCopy, replacedData: _earlier, ...rest }: EtcdClusterStatus,
+  { seeding, oldCopyUID: _oldCopy, replacedData: earlier, ...rest }: EtcdClusterStatus,
   replaced: EndReplacement["replaced"],
 ): EtcdClusterStatus {
-  const { request, oldCopyUID } = must(seeding);
-  return {
-    ...rest,
-    ...(replaced && { replacedData: { restoreUID: must(request).id, ...replaced } }),
-    ...(oldCopyUID !== undefined && { oldCopyUID }),
-  };
+  const { request, oldCopyUID, cause, source } = must(seeding);
+  const kept = cause === "Recovery" && source === "Volume" ? earlier : undefined;
+  const replacedData = replaced ? { restoreUID: must(request).id, ...replaced } : kept;
+  return { ...rest, ...(replacedData && { replacedData }), ...(oldCopyUID !== undefined && { oldCopyUID }) };
 }

@@ -631,6 +631,18 @@ describe("recover", () => {
     expect(objects.get("clusters", "x").spec.recovery).toEqual(expected);
   });
 
+  test("recover names another kept copy if a promotion is blocked", async () => {
+    blockAfterStop();
+    objects.setStatus("clusters", "x", { seeding: { source: "Volume", phase: "Prepare" } });
+    expect((await run("recover x -y --no-wait")).stderr).toContain("name the pod of another copy with --member");
+    expect((await run("recover x -y --no-wait --member x-2")).stderr).toContain("promotes the kept copy of x-2");
+    expect(objects.get("clusters", "x").spec.recovery).toEqual({
+      member: "x-2",
+      quorumLostAt: request.quorumLostAt,
+      attempt: 2,
+    });
+  });
+
   test("a blocked recovery of a named member names the flags that answer it", async () => {
     blockAfterStop();
     reportAfterPatch({});

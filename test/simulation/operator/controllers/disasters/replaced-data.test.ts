@@ -214,6 +214,41 @@ test.each(["Lost", "Damaged"])("if a promoted copy is %s at its first start, the
   expect([served(), status().voters]).toEqual([history, 3]);
 });
 
+test("after the loss of the seed, the status ranks the kept copies and names the backup with the replaced data", async () => {
+  await start(3);
+  await play(["write"], ["stopPod", 0], ["breakVolume", 0]);
+  await playUntil("Retire", "restore");
+  await play(["failSeed", "Lost"], ["startPods"]);
+  const { backup, revision } = status().replacedData;
+  expect(moves.condition("x", "RecoveryPossible").message).toMatch(
+    new RegExp(
+      `^x-2 has .* x-0 has .* could not read it.* ${revision}: .* --backup ${backup}".*member: x-2`,
+    ),
+  );
+  await play(["recoverFrom", "Newest"]);
+  expect([served(), status().replacedData.backup]).toEqual([[1, 2], backup]);
+});
+
+test("a cluster without data names a backup of replaced data that is newer than its last backup", async () => {
+  await start(1);
+  await play(["write"]);
+  await playUntil("Retire", "restore");
+  await play(["failSeed", "Lost"]);
+  expect(moves.condition("x", "RecoveryPossible").message).toContain(
+    `--in-place --backup ${status().replacedData.backup}`,
+  );
+  await play(["undo"], ["backUp"], ["loseDisk", 0]);
+  expect(moves.condition("x", "RecoveryPossible").message).toMatch(/restore a backup in place; see/);
+});
+
+test("the status names the partial backup of a kept copy", async () => {
+  await start(3);
+  await play(["write"], ["write"], ["tearLog", 1], ["runOnly", 0], ["recoverFrom", "Any", "s"], ["startPods"]);
+  expect(moves.condition("x", "VolumesKept").message).toMatch(
+    /^data-x-1 \(EtcdBackup \S+-v1 has part of its data, up to revision \d+\)/,
+  );
+});
+
 test("a second member has the new data before the last former volume is backed up", async () => {
   await start(3);
   const { jobs } = course.simulation.environment;

@@ -17,7 +17,7 @@ const CLUSTER = { namespace: "ns", cluster: "x" };
 /**
  * Creates a store with one backup for each space-separated `uid/name@hour`. The suffix `!` omits the manifest, and `?`
  * makes the manifest invalid. The suffix `*` denotes a backup that was taken from a member's volume instead of from a
- * running member, `~` one of replaced data, and `+` one of a later cluster ID. So do `^`, whose revision has jumped,
+ * running member, `~` one of replaced data, `%` such a one with a higher revision, and `+` one of a later cluster ID. So do `^`, whose revision has jumped,
  * `=`, which has jumped too and records no ancestor, and `<`, whose cluster has descended from the first ID at 02:00.
  */
 async function createStore(backupSpecs: string): Promise<VolumeStore> {
@@ -35,10 +35,10 @@ async function createStore(backupSpecs: string): Promise<VolumeStore> {
       clusterUID: clusterUid,
       backupName: backup,
       clusterID: /[+^=<]/.test(suffix) ? "feed" : "c0de",
-      ...(/[=^]/.test(suffix) && { revision: 1_000_000_900 }),
+      ...(/[=^%]/.test(suffix) && { revision: 1_000_000_900 }),
       ...(suffix === "=" && { ancestors: [] }),
       ...(suffix === "<" && { ancestors: [{ id: "c0de", until: "2026-11-01T02:00:00Z" }] }),
-      ...(suffix === "~" && { replacedData: true }),
+      ...(/[~%]/.test(suffix) && { replacedData: true }),
       memberID: "1",
     };
     const times = { startedAt: completedAt, completedAt, verifiedAt: completedAt };
@@ -90,7 +90,7 @@ test.each([
     undefined,
     /no backup of EtcdCluster x in namespace ns was found in .*; check namespace, clusterName and the store/,
   ],
-  ["u/a@01~ u/b@02~", undefined, /only snapshots of replaced data: .* source.snapshot.key to ns\/x\/u\/b\/snapshot.db/],
+  ["u/b@01% u/a@02~", undefined, /only snapshots of replaced data: .* source.snapshot.key to ns\/x\/u\/b\/snapshot.db/],
   ["u/a@01", "w", /with UID w was found in .*; backups exist for the UIDs u: correct clusterUID, or omit it/],
 ])("explains what to correct if no backup is found", async (backupSpecs, clusterUid, messagePattern) => {
   const store = await createStore(backupSpecs);
