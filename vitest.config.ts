@@ -1,17 +1,17 @@
+import { readFileSync } from "node:fs";
 import { defineConfig } from "vitest/config";
-import { LONG_SIMULATIONS, LONGER_FILES, LONGER_PROJECT, UNIT_FILES } from "./tools/verify/test-files.ts";
+import { listUnitFiles, LONGER_PROJECT, UNIT_FILES } from "./tools/verify/test-files.ts";
+
+/** These modules change their process: its signals, its timers, V8's settings or the metrics' registry. */
+const PROCESS_MODULES = /\/(cli|observability|lifecycle|io-threads|lib\/(v8|system|timers)|operator\/config)\//;
 
 /**
- * Tests of the modules that get their clock, disk and network as arguments. They leave no global state behind, so they
- * share a process, and each module is loaded and compiled only once.
+ * The tests that get a process of their own. All others share one, so that each module is loaded and compiled only once.
+ * They must leave no global state behind.
  */
-const SHARED_PROCESS_TESTS = [
-  "test/unit/server/{state,lib/base,lib/memory,lib/proto,lib/scheduling,consensus/raft,consensus/driver}/**/*.test.ts",
-  "test/unit/server/{storage/backend,storage/checksums,storage/snapshot,storage/wal,process/config}/**/*.test.ts",
-  "test/unit/server/{member/data-dir,member/tasks,api/services,api/http2}/**/*.test.ts",
-  "test/unit/operator/{plan,resources,types}/**/*.test.ts",
-  "test/simulation/server/**/*.test.ts",
-];
+const ISOLATED_TESTS = listUnitFiles().filter(
+  (file) => PROCESS_MODULES.test(file) || /\bvi\.(mock|stub|useFakeTimers)/.test(readFileSync(file, "utf8")),
+);
 
 const common = {
   // The timeout only catches hangs. A slow machine must not fail a test.
@@ -30,28 +30,14 @@ export default defineConfig({
     maxWorkers: 2,
     reporters: ["./tools/verify/test-reporter.ts"],
     projects: [
-      {
-        test: {
-          ...common,
-          name: "shared",
-          isolate: false,
-          include: SHARED_PROCESS_TESTS,
-          exclude: [...LONG_SIMULATIONS],
-        },
-      },
-      {
-        test: {
-          ...common,
-          name: "isolated",
-          include: [UNIT_FILES],
-          exclude: [...LONG_SIMULATIONS, ...SHARED_PROCESS_TESTS],
-        },
-      },
+      { test: { ...common, name: "shared", isolate: false, include: [...UNIT_FILES], exclude: ISOLATED_TESTS } },
+      { test: { ...common, name: "isolated", include: ISOLATED_TESTS } },
       {
         test: {
           ...common,
           name: LONGER_PROJECT,
-          include: [...LONGER_FILES],
+          include: ["test/**/*.test.ts"],
+          exclude: [...UNIT_FILES],
           testTimeout: 300_000,
           hookTimeout: 300_000,
           expect: { poll: { timeout: 60_000, interval: 50 } },

@@ -11,7 +11,7 @@ const LINE_SUFFIX = /:\d+$/;
 
 /**
  * `npm test -- [PATH…] [FLAGS]`: runs any test files or folders with Vitest's flags, or one suite or scenario with its
- * own. Without a path, it runs the tests that need only Node and little time.
+ * own. Without a path, it runs the tests that need only Node and little time, with a few seeds of each search.
  */
 const args = process.argv.slice(2);
 const [first = "-", ...rest] = args;
@@ -31,6 +31,7 @@ function runFiles(): void {
     return process.exit(1);
   });
   const project = steps.length === 0 ? [`--project=!${LONGER_PROJECT}`] : [];
+  if (filters.length === 0) process.env["KVORUM_FEW_SEEDS"] ??= "1";
   const vitestArgs = args.map((argument) => (filters.includes(argument) ? fromRoot(argument) : argument));
   runDirectly(["vitest", "run", ...project, ...vitestArgs], [...new Set(steps)]);
 }

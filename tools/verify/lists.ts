@@ -62,6 +62,7 @@ export const LISTS: Readonly<Record<"ci" | "nightly" | "prerelease" | "all", rea
   // `.ci/run` must take less than 30 minutes on two slow cores with empty caches. No step judges time, so none is retried.
   ci: named(
     "unit",
+    "searches",
     "check",
     "build",
     "core-simulations",

@@ -24,6 +24,10 @@ export default class TestReporter extends DefaultReporter {
     this.log(`${String(this.#finishedFiles)} of ${String(this.#files)} test files have run`);
   }
 
+  protected override printTestCase(...[moduleState, test]: Parameters<DefaultReporter["printTestCase"]>): void {
+    if (this.#files === 1 || test.result().state === "failed") super.printTestCase(moduleState, test);
+  }
+
   override onTestRunEnd(...args: Parameters<DefaultReporter["onTestRunEnd"]>): void {
     super.onTestRunEnd(...args);
     const states = args[0].flatMap((module) => [...module.children.allTests()].map((test) => test.result().state));

@@ -1,4 +1,5 @@
 import { node, search, step, testFiles, unitFiles, type Step } from "../step.ts";
+import { listSearches } from "../test-files.ts";
 
 /** The build, and the tests that need no other server. */
 export const BASIC_STEPS: readonly Step[] = [
@@ -16,6 +17,7 @@ export const BASIC_STEPS: readonly Step[] = [
     program: ["npm", "test", "--silent"],
     args: [],
   }),
+  step("searches", "The searches of unit with all their seeds", [], unitFiles(...listSearches())),
   step("check", "Types, lint, format, layers and tidiness", ["git"], {
     program: ["npm", "run", "--silent", "check"],
     args: [],

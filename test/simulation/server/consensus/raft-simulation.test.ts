@@ -2,8 +2,9 @@ import { describe, expect, test } from "vitest";
 import { ignoreAnnouncements } from "./ignore-announcements.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulationStats } from "./simulated-cluster.ts";
+import { searchSize } from "../../../support/harness/test-seed.ts";
 
-const SEEDS_PER_TEST = 50;
+const SEEDS_PER_TEST = searchSize(50);
 const TESTS = 6;
 const STEPS = 20_000;
 
@@ -29,9 +30,6 @@ describe("a simulated cluster with crashes, partitions and membership changes", 
   );
 
   test("each kind of event occurs more than once per run on average", () => {
-    process.stdout.write(
-      `raft simulation: ${TESTS * SEEDS_PER_TEST} seeds, ${JSON.stringify(Object.fromEntries(totals))}\n`,
-    );
     expect(totals.size).toBeGreaterThan(0);
     for (const [name, count] of totals) expect(count, name).toBeGreaterThan(TESTS * SEEDS_PER_TEST);
   });
@@ -40,6 +38,6 @@ describe("a simulated cluster with crashes, partitions and membership changes", 
 test("a read index that ignores an announcement is detected", () => {
   ignoreAnnouncements();
   expect(() => {
-    for (let seed = 1; seed <= TESTS * SEEDS_PER_TEST; seed++) new SimulatedCluster(seed).run(STEPS);
+    for (let seed = 1; seed <= 300; seed++) new SimulatedCluster(seed).run(STEPS);
   }).toThrow("linearizable reads");
 });

@@ -4,7 +4,7 @@ import { writeAs } from "../../../../server/api/services/write.ts";
 import { seededRandom } from "../../../../server/lib/base/prng.ts";
 import { WatchRequestSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
-import { courseSeeds } from "../../../support/harness/test-seed.ts";
+import { courseSeeds, searchSize } from "../../../support/harness/test-seed.ts";
 import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
 import { SmallCluster } from "./small-cluster.ts";
 import { openStream } from "./stream-client.ts";
@@ -105,7 +105,7 @@ async function runSeed(seed, expected) {
 test("members that crash within the pieces of an entry end with the same data, and watchers get each revision whole", async () => {
   const expected = reference();
   let crashes = 0;
-  const seeds = courseSeeds(20);
+  const seeds = courseSeeds(searchSize(20));
   for (const seed of seeds) crashes += await runSeed(seed, expected);
   expect(crashes).toBeGreaterThan(seeds.length);
 });

@@ -5,6 +5,7 @@ import type { Entry, Snapshot } from "../../../../../server/lib/proto/raft-messa
 import type { EntryId } from "../../../../../server/consensus/raft/log.ts";
 import { Log } from "../../../../../server/consensus/raft/log.ts";
 import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 interface Write {
   readonly entries: readonly Entry[];
@@ -169,7 +170,7 @@ describe("the log", () => {
           harness.check();
         }
       }),
-      { numRuns: 500 },
+      { numRuns: searchSize(500) },
     );
   });
 

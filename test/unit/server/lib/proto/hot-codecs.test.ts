@@ -28,6 +28,7 @@ import {
   watchResponseSize,
 } from "../../../../../server/lib/proto/watch-codec.ts";
 import { decodeRange, encodeRange } from "../../../../../server/lib/proto/range-codec.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 const bytes = fc.uint8Array({ maxLength: 40 });
 const int64 = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));
@@ -268,7 +269,7 @@ test("decodeTxn accepts and rejects arbitrary bytes exactly as the generic decod
       );
       expect(outcome(() => decodeTxn(input))).toEqual(outcome(() => decodeRequest(TxnRequestSchema, input)));
     }),
-    { numRuns: 3000 },
+    { numRuns: searchSize(3000) },
   );
 });
 
@@ -284,7 +285,7 @@ test("the fast decoders agree with the generic decoder on arbitrary bytes, inclu
       const decodedEntry = tryFastDecodeEntry(entry);
       if (decodedEntry) expect(decodedEntry).toEqual(fromBinary(InternalRaftRequestSchema, entry));
     }),
-    { numRuns: 2000 },
+    { numRuns: searchSize(2000) },
   );
 });
 
@@ -295,7 +296,7 @@ test("a corrupted transaction has the same outcome whether it is decoded in slic
       if (input.length > 0) input[index % input.length] = byte;
       expect(outcome(() => runToCompletion(decodeTxnInSlices(input)))).toEqual(outcome(() => decodeTxn(input)));
     }),
-    { numRuns: 1000 },
+    { numRuns: searchSize(1000) },
   );
 });
 

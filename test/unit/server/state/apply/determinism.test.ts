@@ -9,6 +9,7 @@ import {
 } from "../../../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
 import type { RequestInit } from "../../../../support/storage/test-machine.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d").map(bytes);
 const keys = fc.record({ key, rangeEnd: fc.constantFrom("", "d", "\0").map(bytes) });
@@ -129,7 +130,7 @@ test("members that apply the same entries have the same state despite local flus
       leader = leader.restarted();
       expect(leader.hashKv()).toEqual(follower.hashKv());
     }),
-    { numRuns: 300 },
+    { numRuns: searchSize(300) },
   );
 });
 
@@ -149,6 +150,6 @@ test("a range within a transaction returns what the operations before it have le
       const expected = prefix.range(all);
       expect([kvs, count]).toEqual([expected.kvs, expected.count]);
     }),
-    { numRuns: 300 },
+    { numRuns: searchSize(300) },
   );
 });

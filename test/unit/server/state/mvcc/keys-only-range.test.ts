@@ -5,6 +5,7 @@ import { isIndexOnly, readKeysOnly } from "../../../../../server/state/mvcc/keys
 import { readRange } from "../../../../../server/state/mvcc/range-wire-response.ts";
 import { RangeRequestSchema, RangeResponseSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 const key = fc.constantFrom("a", "ab", "b", "c", "c".repeat(200), "d".repeat(20_000));
 const revision = fc.oneof(fc.constant(0n), fc.bigInt({ min: -1n, max: 14n }));
@@ -57,7 +58,7 @@ test("the index and the lessor give the same bytes as the records", async () => 
       fc.pre(isIndexOnly(range));
       expect(outcome(member, keysOnly(member, range))).toBe(outcome(member, readRange(mvcc, mvcc, range)));
     }),
-    { numRuns: 1000 },
+    { numRuns: searchSize(1000) },
   );
 });
 

@@ -10,6 +10,7 @@ import { HistoryEvents } from "../../../../../server/state/mvcc/history-events.t
 import { KeyValueModel } from "../../../../support/clients/key-value-model.ts";
 import type { ModelKey } from "../../../../support/clients/key-value-model.ts";
 import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 const key = fc.constantFrom("a", "b", "c", "ca", "d", "e/1", "e/2", "f");
 const value = fc.string({ maxLength: 5 });
@@ -151,7 +152,7 @@ test("reads at every revision match a model that replays the whole history", asy
         check(machine, model, queryRange, limit);
       },
     ),
-    { numRuns: 300 },
+    { numRuns: searchSize(300) },
   );
 });
 
@@ -170,7 +171,7 @@ test("flushing and restarting at any point changes neither rows nor hashes", asy
       expect(interrupted.hashKv()).toEqual(baseline.hashKv());
       expect(interrupted.machine.sizes.dbSizeInUse).toBe(baseline.machine.sizes.dbSizeInUse);
     }),
-    { numRuns: 200 },
+    { numRuns: searchSize(200) },
   );
 });
 
@@ -213,6 +214,6 @@ test("live events and events read from history both match the model", async () =
       runToCompletion(history.finish());
       expect(read).toEqual(model.events(from));
     }),
-    { numRuns: 100 },
+    { numRuns: searchSize(100) },
   );
 });

@@ -10,6 +10,7 @@ import {
   type RangeResponse,
 } from "../../../../../server/lib/proto/gen/rpc_pb.js";
 import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 type Init = MessageInitShape<typeof RangeRequestSchema>;
 
@@ -73,7 +74,7 @@ test("the merged chunks equal the Range response, despite concurrent writes", as
         expect(size < 1_100_000 || chunk.kvs.length === 1).toBe(true);
       }
     }),
-    { numRuns: 40 },
+    { numRuns: searchSize(40) },
   );
 });
 

@@ -7,6 +7,7 @@ import type { KeyIndex } from "../../../../../server/state/mvcc/key-index.ts";
 import type { KeyRange } from "../../../../../server/state/mvcc/key-range.ts";
 import type { KeyVersion } from "../../../../../server/state/mvcc/key-version.ts";
 import { TreeIndex } from "../../../../../server/state/mvcc/tree-index.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 const ALL: KeyRange = { from: "", to: undefined, isSingle: false };
 
@@ -214,7 +215,7 @@ test("the index reads, counts, scans and compacts like a sorted map of lists", a
         pair.check(ALL, limit);
       },
     ),
-    { numRuns: 150 },
+    { numRuns: searchSize(150) },
   );
 });
 

@@ -9,6 +9,7 @@ import { committedBytes } from "../../../../../server/state/policy/committed-byt
 import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
 import type { Policy } from "../../../../../server/state/policy/policy.ts";
 import { bytes, TestMachine, text, type RequestInit } from "../../../../support/storage/test-machine.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 const PREFIXES = ["", "/", "/a", "/a/", "/a/a/", "/a/b", "/b/", "/b/a/"];
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
@@ -108,8 +109,8 @@ test("the totals equal a full scan after any writes, compactions, restarts, snap
     while (!active.isCurrent(wanted, member.machine.mvcc)) poll();
     expect(countedUsage(active)).toEqual(scannedUsage(member, wanted));
   });
-  await fc.assert(property, { numRuns: 80 });
-  expect(stepsDuringCounts).toBeGreaterThan(10);
+  await fc.assert(property, { numRuns: searchSize(80) });
+  expect(stepsDuringCounts).toBeGreaterThan(searchSize(10));
 });
 
 test("a range has the accounts of all keys in it, and of no prefix that lies outside it", async () => {
@@ -129,7 +130,7 @@ test("a range has the accounts of all keys in it, and of no prefix that lies out
       expect(found.filter((name) => !overlaps(name.replace(/\*$/, "")))).toEqual([]);
     },
   );
-  await fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: searchSize(2000) });
 });
 
 test("tenants beyond the maximum share an account until enough others have left", () => {

@@ -6,11 +6,11 @@ import { seededRandom } from "../../../../../server/lib/base/prng.ts";
 import { storedChecksum, withChecksum } from "../../../../../server/storage/checksums/row-checksum.ts";
 import { readGroups } from "../../../../../server/storage/checksums/row-groups.ts";
 import { DamageError } from "../../../../../server/lib/ports/damage-error.ts";
-import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { searchSize, TEST_SEED } from "../../../../support/harness/test-seed.ts";
 import { MemoryStore } from "../../../../support/storage/memory-store.ts";
 import { EVERYTHING, openChecked, recordKey, rowsOf, Workload } from "./checked-store.ts";
 
-const RUNS = Array.from({ length: 150 }, (_, run) => TEST_SEED * 1000 + run);
+const RUNS = Array.from({ length: Math.max(searchSize(150), 30) }, (_, run) => TEST_SEED * 1000 + run);
 const SYNC = { sync: true };
 
 async function expectSameRows(store, work) {

@@ -8,6 +8,7 @@ import type { StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../.
 import type { LeveldownScan } from "../../../../../server/storage/leveldb/leveldown-scan.ts";
 import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { searchSize } from "../../../../support/harness/test-seed.ts";
 
 const ALL: StoreRange = { from: new Uint8Array(), to: undefined };
 const UNSYNCED = { sync: false };
@@ -72,7 +73,7 @@ test("a scan keeps a consistent view during arbitrary writes and after a rewind"
       expect(await readRemaining(scan)).toEqual(expected);
       await scan.close();
     }),
-    { numRuns: 100 },
+    { numRuns: searchSize(100) },
   );
   await store.close();
 });

@@ -16,6 +16,7 @@ import { RpcError } from "../../../../../../server/lib/rpc/status.ts";
 import { bytes, text } from "../../../../../support/storage/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import { putOp, readOp } from "../leasing-fixtures.ts";
+import { searchSize } from "../../../../../support/harness/test-seed.ts";
 
 const KEYS = ["a", "b", "c"] as const;
 const OPERATIONS = 120;
@@ -214,6 +215,6 @@ test("reads through two concurrent proxies are linearizable despite lost message
     property(integer(), async (seed) => {
       await run(seed);
     }),
-    { numRuns: 60 },
+    { numRuns: searchSize(60) },
   );
 }, 120_000);

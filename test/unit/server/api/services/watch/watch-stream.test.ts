@@ -22,6 +22,7 @@ import { bytes, text } from "../../../../../support/storage/test-machine.ts";
 import { cpuMsOf } from "../../../../../support/time/cpu-time.ts";
 import { checkFigure } from "../../../../../support/harness/check-figure.ts";
 import { testMemory } from "../../../lib/memory/test-memory.ts";
+import { searchSize } from "../../../../../support/harness/test-seed.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });
@@ -237,7 +238,7 @@ test("watchers that share queued events each receive their own events, in order"
       expect(watchStats.pendingEvents).toBe(0);
       stream.close();
     }),
-    { numRuns: 40 },
+    { numRuns: searchSize(40) },
   );
 });
 

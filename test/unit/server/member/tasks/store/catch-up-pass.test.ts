@@ -6,6 +6,7 @@ import type { WatchSink } from "../../../../../../server/member/tasks/store/watc
 import type { WatchHandle } from "../../../../../../server/member/tasks/store/watchers.ts";
 import { bytes, text } from "../../../../../support/storage/test-machine.ts";
 import { WatchedStore } from "./watched-store.ts";
+import { searchSize } from "../../../../../support/harness/test-seed.ts";
 
 const AGENTS = 2000;
 const REVISIONS = 6000;
@@ -273,7 +274,7 @@ test("each watcher gets exactly its own events, however watches, writes, flushes
     rowsRead.scanned += store.rowsRead.scanned;
     rowsRead.lookedUp += store.rowsRead.lookedUp;
   });
-  await fc.assert(property, { numRuns: 100 });
+  await fc.assert(property, { numRuns: searchSize(100) });
   expect(Math.min(rowsRead.scanned, rowsRead.lookedUp), "both ways of reading the store are used").toBeGreaterThan(0);
 });
 
