@@ -66,6 +66,7 @@ export const RELEASE_ONLY: readonly string[] = [
   "scenarios/schedule",
   "scenarios/standby-given-up",
   "scenarios/takeover-two-cas",
+  "scenarios/upgrade-mid-restore",
   // These are short, but GitHub's runners lack cgroup v1.
   "memory-limit",
   "threads-memory-limit",
