@@ -54,7 +54,6 @@ import type { SinceTracker } from "../since-tracker.ts";
 import { desiredObjects } from "../desired-objects.ts";
 import { observePartner } from "./observe-partner.ts";
 import { observeReplacement } from "./observe-replacement.ts";
-import { observeSavedData } from "./observe-saved-data.ts";
 import { observeSettings } from "./observe-settings.ts";
 import { compacts } from "../../../types/cluster/effective-settings.ts";
 import { primaryDefaults } from "../../../plan/cluster/partner/primary-defaults.ts";
@@ -112,7 +111,7 @@ export async function observeCluster(
   const auth = await observeAuth({ ...dependencies, clients, cache: authentication }, cluster, objects, probes);
   const deletion = await observeClusterDeletion(dependencies, cluster, objects);
   const seedRestore = await observeSeedRestore(dependencies, cluster);
-  const replacing = observeReplacement(dependencies, cluster);
+  const replacing = observeReplacement(dependencies, cluster, objects);
   const changeFor = (desired: EtcdCluster): TemplateChange | undefined =>
     objects.statefulSet && observeTemplate(dependencies, withAuth(desired, auth), objects.statefulSet, objects);
   const change = changeFor(cluster);
@@ -141,7 +140,6 @@ export async function observeCluster(
     members,
     ...(seedRestore && { seedRestore }),
     ...replacing,
-    savedData: observeSavedData(dependencies, cluster, objects),
     ...(takeover && { takeOver: takeover.takeOver }),
     ...(observedPartner && { partner: observedPartner.partner }),
     ...(policy && { policy }),

@@ -10,14 +10,17 @@ import type { Recovery } from "../../../plan/cluster/seeding/replacement.ts";
 import type { SnapshotRequest } from "../../../resources/backup/requested-backup.ts";
 import { imageProblem } from "../../image-format.ts";
 import { isExpired, isFromSurvivor } from "../../../plan/restore/restore-in-place.ts";
+import type { ClusterObjects } from "../cluster-objects.ts";
+import { observeSavedData } from "./observe-saved-data.ts";
 import { observeSnapshots, recoverySnapshotRequest, restoreSnapshotRequest } from "./observe-snapshots.ts";
 import { replacementOf } from "../../../types/cluster/seeding-schema.ts";
 
-/** Observes the seeding that is in progress, and the requests for a replacement of the cluster's data. */
+/** Observes the seeding that is in progress, the requests for a replacement of the data, and what earlier ones have saved. */
 export function observeReplacement(
   dependencies: ControllerDependencies,
   cluster: EtcdCluster,
-): Pick<Observation, "seeding" | "replacement" | "restoreRequest" | "recovery"> {
+  objects: ClusterObjects,
+): Pick<Observation, "seeding" | "replacement" | "restoreRequest" | "recovery" | "savedData"> {
   const [seeding, record] = [cluster.status?.seeding, replacementOf(cluster.status)];
   const pending = pendingInPlaceRestore(dependencies, cluster);
   const recovery = observeRecovery(dependencies, cluster);
@@ -38,6 +41,7 @@ export function observeReplacement(
       },
     }),
     ...(recovery && { recovery }),
+    savedData: observeSavedData(dependencies, cluster, objects),
   };
 }
 

@@ -19,7 +19,6 @@ export function observeSavedData(
     .byIndex(BY_CLUSTER_REF, keyOf(cluster))
     .filter(({ metadata }) => metadata.deletionTimestamp === undefined)
     .toSorted((a, b) => createdMs(a) - createdMs(b));
-  const summary = (backup: EtcdBackup) => ({ name: backup.metadata.name, revision: backup.status?.revision ?? 0 });
   // Every replacement raises the revision, so the highest one is the latest data.
   const newest = backups
     .filter((backup) => backup.status?.clusterUID === cluster.metadata.uid && judgeSnapshot(backup) === "Whole")
@@ -31,6 +30,10 @@ export function observeSavedData(
     return last && createdMs(last) >= createdMs(claim) ? { ordinal, state: judgeSnapshot(last), ...summary(last) } : [];
   });
   return { volumes, ...(newest && hasReplacedData(newest) && { replaced: summary(newest) }) };
+}
+
+function summary({ metadata, status }: EtcdBackup): NonNullable<SavedData["replaced"]> {
+  return { name: metadata.name, revision: status?.revision ?? 0 };
 }
 
 function createdMs({ metadata }: { readonly metadata: { readonly creationTimestamp?: string } }): number {
