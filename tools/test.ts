@@ -1,11 +1,14 @@
 import { existsSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { relative, resolve } from "node:path";
-import { parseCLI } from "vitest/node";
+import { parseCLI, type CliOptions } from "vitest/node";
 import { repositoryRoot } from "./repository-root.ts";
 import { resolvePath } from "./verify/resolve-path.ts";
 import { runDirectly } from "./verify/run-directly.ts";
 import { LONGER_PROJECT } from "./verify/test-files.ts";
 
+/** Each worker loads all modules, which takes several hundred MiB. */
+const MAX_WORKERS = 8;
 /** Vitest accepts a line after a file's name. */
 const LINE_SUFFIX = /:\d+$/;
 
@@ -21,7 +24,7 @@ else runFiles();
 
 function runFiles(): void {
   const isHelp = args.some((argument) => argument === "--help" || argument === "-h");
-  const { filter: filters } = parseCLI(["vitest", "run", ...(isHelp ? [] : args)], {
+  const { filter: filters, options } = parseCLI(["vitest", "run", ...(isHelp ? [] : args)], {
     allowUnknownOptions: true,
   });
   const steps = filters.flatMap((filter) => {
@@ -33,7 +36,19 @@ function runFiles(): void {
   const project = steps.length === 0 ? [`--project=!${LONGER_PROJECT}`] : [];
   if (filters.length === 0) process.env["KVORUM_FEW_SEEDS"] ??= "1";
   const vitestArgs = args.map((argument) => (filters.includes(argument) ? fromRoot(argument) : argument));
-  runDirectly(["vitest", "run", ...project, ...vitestArgs], [...new Set(steps)]);
+  runDirectly(
+    ["vitest", "run", ...project, ...(filters.length === 0 ? plainFlags(options) : []), ...vitestArgs],
+    [...new Set(steps)],
+  );
+}
+
+/** Many tests wait for a timer or a socket, so one more worker than cores keeps the cores busy. */
+function plainFlags({ maxWorkers, silent }: CliOptions): readonly string[] {
+  const workers = Math.min(availableParallelism() + 1, MAX_WORKERS);
+  return [
+    ...(maxWorkers === undefined ? [`--maxWorkers=${String(workers)}`] : []),
+    ...(silent === undefined ? ["--silent=passed-only"] : []),
+  ];
 }
 
 /** npm runs this program in the repository's root, and passes the user's folder in INIT_CWD. */

@@ -10,7 +10,7 @@ import { searchSize, TEST_SEED } from "../../../../support/harness/test-seed.ts"
 import { MemoryStore } from "../../../../support/storage/memory-store.ts";
 import { EVERYTHING, openChecked, recordKey, rowsOf, Workload } from "./checked-store.ts";
 
-const RUNS = Array.from({ length: Math.max(searchSize(150), 30) }, (_, run) => TEST_SEED * 1000 + run);
+const RUNS = Array.from({ length: 150 }, (_, run) => TEST_SEED * 1000 + run);
 const SYNC = { sync: true };
 
 async function expectSameRows(store, work) {
@@ -30,7 +30,7 @@ async function filled(records) {
 }
 
 test(`an intact store returns what was written, through restarts and a migration (seed ${TEST_SEED})`, async () => {
-  for (const seed of RUNS) {
+  for (const seed of RUNS.slice(0, searchSize(RUNS.length))) {
     const random = seededRandom(seed);
     const [work, stored] = [new Workload(random), new MemoryStore()];
     const oldBatches = work.pick([0, 3, 15]);
