@@ -1,4 +1,4 @@
-import { pause } from "../timers/pause.ts";
+import { pause } from "./pause.ts";
 
 /** The pause after each run, as a multiple of the run's duration. */
 const IDLE_FACTOR = 3;

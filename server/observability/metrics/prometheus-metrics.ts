@@ -6,7 +6,7 @@ import { collectProcessMetrics } from "./process-metrics.ts";
 import { histogramSamples, registerCallbackMetric, toSamples } from "./callback-metric.ts";
 import { ScrapeCounts } from "./scrape-counts.ts";
 import type { MetricsText } from "./scrape-response.ts";
-import { sharedWork } from "../../lib/scheduling/shared-work.ts";
+import { sharedWork } from "../../lib/timers/shared-work.ts";
 
 const FILE_DESCRIPTOR_METRICS = [
   ["os_fd_used", "The number of used file descriptors.", "process_open_fds"],

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { getHeapStatistics } from "node:v8";
 import { after } from "../../lib/timers/after.ts";
-import { sharedWork } from "../../lib/scheduling/shared-work.ts";
+import { sharedWork } from "../../lib/timers/shared-work.ts";
 import type { HeapProfile, V8Profiler } from "./v8-profiler.ts";
 
 /** Go's default. */

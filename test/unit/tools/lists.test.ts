@@ -20,7 +20,7 @@ const testNames = (steps) =>
     .filter(({ isSetUp }) => !isSetUp)
     .flatMap(resultNames)
     .toSorted();
-const jobsOf = (list, cwd = repositoryRoot) =>
+const jobsOf = (list, cwd = repositoryRoot): { name: string; steps: string }[] =>
   JSON.parse(execFileSync(process.execPath, ["tools/verify/nightly-jobs.ts", list], { cwd, encoding: "utf8" }));
 const allJobs = LONG_LISTS.flatMap((list) => jobsOf(list));
 /** An unmeasured scenario gets a generous guess. */

@@ -221,9 +221,7 @@ test("after the loss of the seed, the status ranks the kept copies and names the
   await play(["failSeed", "Lost"], ["startPods"]);
   const { backup, revision } = status().replacedData;
   expect(moves.condition("x", "RecoveryPossible").message).toMatch(
-    new RegExp(
-      `^x-2 has .* x-0 has .* could not read it.* ${revision}: .* --backup ${backup}".*member: x-2`,
-    ),
+    new RegExp(`^x-2 has .* x-0 has .* could not read it.* ${revision}: .* --backup ${backup}".*member: x-2`),
   );
   await play(["recoverFrom", "Newest"]);
   expect([served(), status().replacedData.backup]).toEqual([[1, 2], backup]);

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
-import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
 import { quotaFromCommand } from "../../../../../operator/resources/pod/server-arguments.ts";
 import {
   type ExistingStatefulSet,
