@@ -1,4 +1,4 @@
-# Runs the checks, npm test and the long simulations for each pull request. nightly.yaml runs the rest.
+# Runs the checks, npm test, its whole searches and the long simulations for each pull request. nightly.yaml runs the rest.
 name: test
 
 on:
@@ -30,7 +30,7 @@ jobs:
 
   simulations:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v5
         with:
@@ -39,4 +39,4 @@ jobs:
         with:
           node-version: 26
       - run: npm ci
-      - run: npm run verify -- long-simulations
+      - run: npm run verify -- searches long-simulations

@@ -39,6 +39,11 @@ export function step(name: string, purpose: string, needs: readonly Need[], invo
   return { name, purpose, needs, ...invocation };
 }
 
+/** Returns the step of a scenario that has one of its own. */
+export function scenarioStep(id: string, purpose: string, ...needs: readonly Need[]): Step {
+  return step(id, purpose, [...needs, "root", "Kubernetes"], node("test/e2e/run.ts", "--scenario", id));
+}
+
 /** Returns the whole command line. */
 export function commandOf({ program, args }: Invocation, seed?: string): readonly string[] {
   return [...(seed === undefined ? [] : ["env", `KVORUM_SEED=${seed}`]), ...program, ...args];

@@ -2,8 +2,8 @@ import * as fs from "node:fs/promises";
 import { join } from "node:path";
 import type { DiskLock } from "../../lib/ports/disk.ts";
 import { DiskError, LOCK_HELD } from "../../lib/ports/disk-error.ts";
-import { openDatabase, callLeveldown, isDamageError } from "../leveldb/leveldown-database.ts";
-import { loadLeveldown } from "../leveldb/load-leveldown.ts";
+import { openDatabase, callLeveldown, isDamageError } from "../leveldown/leveldown-database.ts";
+import { loadLeveldown } from "../leveldown/load-leveldown.ts";
 
 /**
  * Takes an inter-process lock that cannot go stale. The lock is an empty LevelDB database in a folder of its own.

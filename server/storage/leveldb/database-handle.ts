@@ -10,7 +10,7 @@ import { openFilesMax } from "../../lib/system/process-limits.ts";
 import { HeldFiles } from "./held-files.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { checkManifestAndLogs, withRecoveryAdvice } from "./leveldown-damage.ts";
-import { callLeveldown, openDatabase } from "./leveldown-database.ts";
+import { callLeveldown, openDatabase } from "../leveldown/leveldown-database.ts";
 import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
 
 /**

@@ -3,7 +3,7 @@ import { ScanAbortedError } from "../backend/scan-aborted-error.ts";
 import type { StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
 import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
 import { plainBytes } from "../../lib/base/bytes.ts";
-import { callLeveldown } from "./leveldown-database.ts";
+import { callLeveldown } from "../leveldown/leveldown-database.ts";
 import { RECORD_RANGE, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
 import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 

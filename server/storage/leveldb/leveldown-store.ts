@@ -12,7 +12,7 @@ import { fileSize } from "../disk/file-stats.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { DatabaseHandle, LAST_KEY } from "./database-handle.ts";
 import { savePreviousValues } from "./save-previous-values.ts";
-import { openDatabase, callLeveldown } from "./leveldown-database.ts";
+import { openDatabase, callLeveldown } from "../leveldown/leveldown-database.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { LogWatch } from "./log-watch.ts";
 import { prepareFiles } from "./prepare-files.ts";

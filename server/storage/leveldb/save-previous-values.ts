@@ -3,7 +3,7 @@ import type { LevelDown } from "leveldown";
 import type { StoreOperation } from "../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 import { asBuffer, plainBytes } from "../../lib/base/bytes.ts";
-import { callLeveldown } from "./leveldown-database.ts";
+import { callLeveldown } from "../leveldown/leveldown-database.ts";
 import { RECORD_RANGE, type ScanHistory } from "./scan-history.ts";
 
 /** The number of operations that are examined in one event-loop iteration. */

@@ -1,6 +1,6 @@
 import { machineMemoryBytes } from "../../lib/system/machine-memory.ts";
 import { openFilesMax } from "../../lib/system/process-limits.ts";
-import type { DatabaseOptions } from "./leveldown-database.ts";
+import type { DatabaseOptions } from "../leveldown/leveldown-database.ts";
 
 const MIB = 1024 * 1024;
 

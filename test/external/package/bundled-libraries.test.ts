@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generateIdentity } from "age-encryption";
 import { expect, onTestFinished, test } from "vitest";
-import { SpanCollector } from "../server/api/services/span-collector.ts";
+import { SpanCollector } from "../../support/metrics/span-collector.ts";
 import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "../../support/backup/azurite.ts";
 import { BareApiServer } from "../../support/kubernetes/bare-api-server.ts";
 import { TestCA } from "../../support/tls/certificates.ts";

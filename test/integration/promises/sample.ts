@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import { copyOf } from "../../external/server/member/conversion/member-site.ts";
+import { copyOf } from "../../support/members/member-site.ts";
 import { atEnd } from "../../support/harness/lifetime.ts";
 import { tempFolder } from "../../support/harness/temp-folder.ts";
 

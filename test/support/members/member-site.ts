@@ -2,11 +2,11 @@ import { execFile, execFileSync, spawnSync, type SpawnSyncReturns } from "node:c
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
-import { storedState, type StoredState } from "../../../../support/clients/stored-state.ts";
-import { ClusterMember, freeAddresses, type MemberAddresses } from "../../../../support/members/cluster.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { withNodeOptions } from "../../../../support/processes/node-options.ts";
+import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { storedState, type StoredState } from "../clients/stored-state.ts";
+import { ClusterMember, freeAddresses, type MemberAddresses } from "./cluster.ts";
+import { waitUntil } from "../time/wait-until.ts";
+import { withNodeOptions } from "../processes/node-options.ts";
 
 /** The name and the URLs of a member, which stay the same for every server and every copy of its files. */
 export interface MemberSite extends MemberAddresses {

@@ -1,11 +1,11 @@
 import { spawnSync } from "node:child_process";
-import { seriesValue } from "../../../../../operator/types/metrics-text.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { startProcess } from "../../../../support/processes/start-process.ts";
+import { seriesValue } from "../../../operator/types/metrics-text.ts";
+import { Client } from "../../../server/client/client.ts";
+import { etcdBinary } from "./etcd-binaries.ts";
+import { serverBinary } from "./server-binary.ts";
+import { freePorts } from "../network/free-ports.ts";
+import { atEnd } from "../harness/lifetime.ts";
+import { startProcess } from "../processes/start-process.ts";
 
 /** The implementation of a proxy or a member. */
 export type Implementation = "etcd" | "kvorum";

@@ -1,4 +1,4 @@
-import { callLeveldown, openDatabase } from "../../../server/storage/leveldb/leveldown-database.ts";
+import { callLeveldown, openDatabase } from "../../../server/storage/leveldown/leveldown-database.ts";
 import { storeOptions } from "../../../server/storage/leveldb/store-options.ts";
 
 /** Makes LevelDB compact all tables of a closed store, as its own background work does sooner or later. */

@@ -106,7 +106,7 @@ test("no nightly job is expected to take more than half of its time limit", () =
 
 test.each([
   ["test", "test", ["check", "unit"]],
-  ["test", "simulations", ["long-simulations"]],
+  ["test", "simulations", ["searches", "long-simulations"]],
   ["release", "make", ["check", "unit"]],
 ])("in %s.yaml, the job %s has twice the measured time of %j", (workflow, job, steps) => {
   const seconds = steps.reduce((sum, name) => sum + measured[name]!, 0);

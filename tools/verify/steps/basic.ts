@@ -49,7 +49,7 @@ export const BASIC_STEPS: readonly Step[] = [
     ["spin", "gcc"],
     node("test/external/server/consensus/models/run.ts"),
   ),
-  step("mutants", "A test fails for each listed bug", [], node("test/simulation/mutants/run.ts")),
+  step("mutants", "A test fails for each listed bug", ["Linux"], node("test/simulation/mutants/run.ts")),
   step(
     "site",
     "The site's links, search, phone layout and themes",

@@ -1,3 +1,4 @@
+import type { Need } from "../needs.ts";
 import {
   node,
   search,
@@ -7,12 +8,15 @@ import {
   withIoThreads,
   withLongCases,
   withRandomSeed,
+  type Invocation,
   type Step,
 } from "../step.ts";
 
 const CONFORMANCE = "tools/etcd-suites/conformance.ts";
 const ROBUSTNESS = "tools/etcd-suites/robustness.ts";
-const CONVERSION = "test/external/server/member/conversion/conversion.ts";
+const conversion = (part: string): Invocation =>
+  node("test/external/server/member/conversion/conversion.ts", "--only", part);
+const WITH_GO: readonly Need[] = ["Linux", "etcd", "Go"];
 const OPERATOR_FOLDERS = ["applications", "archive", "import", "plugin"];
 
 /** The tests beside real etcd, and under its clients. */
@@ -39,33 +43,18 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     ["Linux", "etcd"],
     search(testFiles("test/external/server/state/encodings/")),
   ),
-  step("etcd-common", "The common suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE)),
-  step("etcd-e2e", "The e2e suite of etcd 3.6", ["Linux", "etcd", "Go"], node(CONFORMANCE, "--suite", "e2e")),
-  step(
-    "etcd-common-3.7",
-    "The common suite of etcd 3.7",
-    ["Linux", "etcd", "Go"],
-    node(CONFORMANCE, "--suite", "common-3.7"),
-  ),
-  step("etcd-e2e-3.7", "The e2e suite of etcd 3.7", ["Linux", "etcd", "Go"], node(CONFORMANCE, "--suite", "e2e-3.7")),
-  step(
-    "threads-etcd-common",
-    "etcd-common with I/O threads",
-    ["Linux", "etcd", "Go"],
-    withIoThreads(node(CONFORMANCE)),
-  ),
+  step("etcd-common", "The common suite of etcd 3.6", WITH_GO, node(CONFORMANCE)),
+  step("etcd-e2e", "The e2e suite of etcd 3.6", WITH_GO, node(CONFORMANCE, "--suite", "e2e")),
+  step("etcd-common-3.7", "The common suite of etcd 3.7", WITH_GO, node(CONFORMANCE, "--suite", "common-3.7")),
+  step("etcd-e2e-3.7", "The e2e suite of etcd 3.7", WITH_GO, node(CONFORMANCE, "--suite", "e2e-3.7")),
+  step("threads-etcd-common", "etcd-common with I/O threads", WITH_GO, withIoThreads(node(CONFORMANCE))),
   step(
     "robustness",
     "etcd's checks of linearizability and watches under faults",
-    ["Linux", "etcd", "Go"],
+    WITH_GO,
     node(ROBUSTNESS, "--rounds", "3"),
   ),
-  step(
-    "threads-robustness",
-    "robustness with I/O threads",
-    ["Linux", "etcd", "Go"],
-    withIoThreads(node(ROBUSTNESS, "--rounds", "3")),
-  ),
+  step("threads-robustness", "robustness with I/O threads", WITH_GO, withIoThreads(node(ROBUSTNESS, "--rounds", "3"))),
   step(
     "kubernetes-integration",
     "Kubernetes' own integration tests of its storage",
@@ -136,36 +125,21 @@ export const COMPATIBILITY_STEPS: readonly Step[] = [
     ["root", "etcd", "strace"],
     testFiles("test/privileged/server/process/hosts"),
   ),
-  step(
-    "conversion-pasts",
-    "Clusters with a past go to Kvorum and back",
-    ["Linux", "etcd", "Go"],
-    withRandomSeed(node(CONVERSION, "--only", "pasts")),
-  ),
+  step("conversion-pasts", "Clusters with a past go to Kvorum and back", WITH_GO, withRandomSeed(conversion("pasts"))),
   step(
     "conversion-torn-copy",
     "A copy of a running member's files is put back",
     ["Linux", "etcd"],
-    withRandomSeed(node(CONVERSION, "--only", "torn-copy")),
+    withRandomSeed(conversion("torn-copy")),
   ),
   step(
     "conversion-killed-etcd",
     "The data of a killed etcd converts",
     ["Linux", "etcd"],
-    withRandomSeed(node(CONVERSION, "--only", "killed-etcd")),
+    withRandomSeed(conversion("killed-etcd")),
   ),
-  step(
-    "conversion-killed",
-    "A conversion is killed at each step",
-    ["Linux", "etcd", "strace"],
-    node(CONVERSION, "--only", "killed"),
-  ),
-  step(
-    "conversion-full-disk",
-    "A conversion's disk fills at each step",
-    ["root", "etcd"],
-    node(CONVERSION, "--only", "full-disk"),
-  ),
+  step("conversion-killed", "A conversion is killed at each step", ["Linux", "etcd", "strace"], conversion("killed")),
+  step("conversion-full-disk", "A conversion's disk fills at each step", ["root", "etcd"], conversion("full-disk")),
   step(
     "control-plane",
     "A Kubernetes control plane on members that are killed",

@@ -1,7 +1,17 @@
-import { node, search, step, testFiles, withEnv, withLongCases, type Step } from "../step.ts";
+import {
+  node,
+  scenarioStep,
+  search,
+  step,
+  testFiles,
+  withEnv,
+  withLongCases,
+  type Invocation,
+  type Step,
+} from "../step.ts";
 
 const E2E = "test/e2e/run.ts";
-const EXPLORE = "test/simulation/operator/explore.ts";
+const explore = (...args: readonly string[]): Invocation => node("test/simulation/operator/explore.ts", ...args);
 
 /** The tests of the operator, its chart and its backups. */
 export const OPERATOR_STEPS: readonly Step[] = [
@@ -71,41 +81,36 @@ export const OPERATOR_STEPS: readonly Step[] = [
     [],
     search(withLongCases(testFiles("disasters/exploration", "disasters/access", "disasters/logins"))),
   ),
-  step(
-    "plan-explored",
-    "Every state of the planner with two faults",
-    [],
-    node(EXPLORE, "--members", "3", "--faults", "2"),
-  ),
+  step("plan-explored", "Every state of the planner with two faults", [], explore("--members", "3", "--faults", "2")),
   step(
     "nodes-explored",
     "The same with lost nodes",
     [],
-    node(EXPLORE, "--nodes", "--members=3", "--faults=2", "--removed=tell"),
+    explore("--nodes", "--members=3", "--faults=2", "--removed=tell"),
   ),
   step(
     "plan-random",
     "Random courses of the planner with five members",
     [],
-    search(node(EXPLORE, "--members", "5", "--faults", "2", "--courses", "5000")),
+    search(explore("--members", "5", "--faults", "2", "--courses", "5000")),
   ),
   step(
     "damage-explored",
     "Every state of the planner with damaged members",
     [],
-    node(EXPLORE, "--damaged", "--members=3", "--faults=1", "--removed=tell"),
+    explore("--damaged", "--members=3", "--faults=1", "--removed=tell"),
   ),
   step(
     "damage-random",
     "Random courses with damaged members",
     [],
-    search(node(EXPLORE, "--damaged", "--members=5", "--faults=3", "--courses=5000", "--removed=tell")),
+    search(explore("--damaged", "--members=5", "--faults=3", "--courses=5000", "--removed=tell")),
   ),
   step(
     "recovery-explored",
     "Every state of the planner after a recovery",
     [],
-    node(EXPLORE, "--recovered", "--members", "5", "--faults", "1", "--removed", "tell"),
+    explore("--recovered", "--members", "5", "--faults", "1", "--removed", "tell"),
   ),
   step(
     "operator-idle",
@@ -128,34 +133,9 @@ export const OPERATOR_STEPS: readonly Step[] = [
     // They cover the bootstrap, a change of membership, and the Jobs of a backup and a restore.
     parts: { flag: "--scenario", names: ["create", "lose-disk", "in-place"] },
   },
-  step(
-    "unattended",
-    "The README's manifest compacts after an hour",
-    ["root", "Kubernetes"],
-    node(E2E, "--scenario", "unattended"),
-  ),
-  step(
-    "standby",
-    "A switchover under an API server, a cut link and a failover",
-    ["root", "Kubernetes"],
-    node(E2E, "--scenario", "standby"),
-  ),
-  step(
-    "standby-disasters",
-    "A primary returns from older volumes, or gets a rival",
-    ["root", "Kubernetes"],
-    node(E2E, "--scenario", "standby-disasters"),
-  ),
-  step(
-    "standby-copies",
-    "A failover with members down, and a lost promoted disk",
-    ["root", "Kubernetes"],
-    node(E2E, "--scenario", "standby-copies"),
-  ),
-  step(
-    "failover-logins",
-    "A failover with stale users and a CORRUPT alarm",
-    ["root", "Kubernetes"],
-    node(E2E, "--scenario", "failover-logins"),
-  ),
+  scenarioStep("unattended", "The README's manifest compacts after an hour"),
+  scenarioStep("standby", "A switchover under an API server, a cut link and a failover"),
+  scenarioStep("standby-disasters", "A primary returns from older volumes, or gets a rival"),
+  scenarioStep("standby-copies", "A failover with members down, and a lost promoted disk"),
+  scenarioStep("failover-logins", "A failover with stale users and a CORRUPT alarm"),
 ];

@@ -44,6 +44,6 @@ export const PACKAGE_STEPS: readonly Step[] = [
     "arm64",
     "An emulated arm64 member runs beside x64 members",
     ["Linux"],
-    testFiles("test/integration/package/arm64"),
+    testFiles("test/external/package/arm64"),
   ),
 ];

@@ -1,6 +1,8 @@
 import { BASELINE_COMMIT } from "../baseline-commit.ts";
-import { bench, node, step, testFiles, unitFiles, withEnv, type Step } from "../step.ts";
+import type { Need } from "../needs.ts";
+import { bench, node, scenarioStep, step, testFiles, unitFiles, withEnv, type Step } from "../step.ts";
 
+const BENCH_NEEDS: readonly Need[] = ["idle CPUs", "Linux", "etcd", "Go"];
 const JUDGE_TIME = "KVORUM_JUDGE_TIME=1";
 
 /** The steps whose purpose is a time or a rate, which a shared machine cannot measure. */
@@ -44,7 +46,7 @@ export const TIMED_STEPS: readonly Step[] = [
   step(
     "gateway-cost",
     "The latency, memory and CPU time of etcd gateway",
-    ["idle CPUs", "Linux", "etcd", "Go"],
+    BENCH_NEEDS,
     node("test/bench/gateway-cost.ts"),
   ),
   step(
@@ -71,18 +73,8 @@ export const TIMED_STEPS: readonly Step[] = [
     ["idle CPUs", "Linux", "etcd"],
     node("test/bench/archive.ts"),
   ),
-  step(
-    "large-store",
-    "An update, a drain and a restore with 5 GB",
-    ["idle CPUs", "root", "Kubernetes"],
-    node("test/e2e/run.ts", "--scenario", "large-store"),
-  ),
-  step(
-    "large-failover",
-    "A failover with 3 GB",
-    ["idle CPUs", "root", "Kubernetes"],
-    node("test/e2e/run.ts", "--scenario", "large-failover"),
-  ),
+  scenarioStep("large-store", "An update, a drain and a restore with 5 GB", "idle CPUs"),
+  scenarioStep("large-failover", "A failover with 3 GB", "idle CPUs"),
   step(
     "bench-production",
     "Large data, beside etcd and the baseline commit",
@@ -101,20 +93,15 @@ export const TIMED_STEPS: readonly Step[] = [
     ["idle CPUs", "Linux", "etcd", "Kubernetes"],
     bench("control-plane"),
   ),
-  step(
-    "bench-replicated",
-    "The cost of replication, beside etcd",
-    ["idle CPUs", "Linux", "etcd", "Go"],
-    bench("replicated"),
-  ),
+  step("bench-replicated", "The cost of replication, beside etcd", BENCH_NEEDS, bench("replicated")),
   step(
     "bench-faults",
     "What clients see of each fault, beside etcd",
     ["idle CPUs", "root", "etcd", "Go", "iptables"],
     bench("faults"),
   ),
-  step("bench-crowd", "Many clients at once, beside etcd", ["idle CPUs", "Linux", "etcd", "Go"], bench("crowd")),
-  step("bench-cores", "The gain from more cores, beside etcd", ["idle CPUs", "Linux", "etcd", "Go"], bench("cores")),
+  step("bench-crowd", "Many clients at once, beside etcd", BENCH_NEEDS, bench("crowd")),
+  step("bench-cores", "The gain from more cores, beside etcd", BENCH_NEEDS, bench("cores")),
   step(
     "bench-features",
     "Every feature through every interface, beside etcd",
@@ -127,10 +114,5 @@ export const TIMED_STEPS: readonly Step[] = [
     ["idle CPUs", "root", "etcd", "Go", "iptables"],
     bench("faults", "--flags=--io-threads=2"),
   ),
-  step(
-    "threads-bench-crowd",
-    "bench-crowd with I/O threads",
-    ["idle CPUs", "Linux", "etcd", "Go"],
-    bench("crowd", "--flags=--io-threads=2"),
-  ),
+  step("threads-bench-crowd", "bench-crowd with I/O threads", BENCH_NEEDS, bench("crowd", "--flags=--io-threads=2")),
 ];

@@ -7,7 +7,7 @@ import {
   read,
   type MemberFixture,
 } from "../../../external/server/api/proxy/leasing-fixture.ts";
-import type { Implementation, RunningProxy } from "../../../external/server/api/proxy/running-proxy.ts";
+import type { Implementation, RunningProxy } from "../../../support/members/running-proxy.ts";
 import { forAll } from "../../../support/harness/lifetime.ts";
 import { bytes } from "../../../support/storage/test-machine.ts";
 

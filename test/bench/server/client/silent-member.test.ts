@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Client } from "../../../../server/client/client.ts";
 import { KeySpace } from "../../../../server/client/key-space.ts";
 import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { startProxy } from "../../../external/server/api/proxy/running-proxy.ts";
+import { startProxy } from "../../../support/members/running-proxy.ts";
 import { startEtcd } from "../../../support/members/start-members.ts";
 
 /**

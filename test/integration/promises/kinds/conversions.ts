@@ -2,12 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { must } from "../../../../server/lib/base/assert.ts";
-import {
-  convertBack,
-  memberSites,
-  startAt,
-  withFault,
-} from "../../../external/server/member/conversion/member-site.ts";
+import { convertBack, memberSites, startAt, withFault } from "../../../support/members/member-site.ts";
 import type { ClusterMember } from "../../../support/members/cluster.ts";
 import { killAtEnd } from "../members.ts";
 import { readContents, writeSample } from "../sample-data.ts";

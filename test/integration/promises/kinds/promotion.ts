@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import { Cluster } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { withFileLock } from "../../../../tools/kubernetes/file-lock.ts";
-import { copyOf } from "../../../external/server/member/conversion/member-site.ts";
+import { copyOf } from "../../../support/members/member-site.ts";
 import { Pod } from "../../../support/operator/pod.ts";
 import { lostPrimary, volumeEntries } from "../../server/member/standby/lost-primary.ts";
 import { BUMP, localKeys, Site } from "../../server/member/standby/sites.ts";

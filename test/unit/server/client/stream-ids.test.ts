@@ -10,7 +10,7 @@ import { createTracer } from "../../../../server/process/lifecycle/create-tracer
 import { KV, PutRequestSchema, PutResponseSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
 import { Upstream } from "../../../../server/api/proxy/upstream/upstream.ts";
 import { bindService } from "../../../../server/lib/rpc/service.ts";
-import { SpanCollector } from "../../../external/server/api/services/span-collector.ts";
+import { SpanCollector } from "../../../support/metrics/span-collector.ts";
 import { strictGuard } from "../../../support/harness/strict-guard.ts";
 
 const LAST_STREAM_ID = 2 ** 31 - 1;

@@ -9,7 +9,7 @@ import { GatewayProcess } from "../../../../support/network/gateway-process.ts";
 import { TestCA } from "../../../../support/tls/certificates.ts";
 import { bytes } from "../../../../support/clients/etcd-client.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startProxy } from "./running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 
 const ss = (...args: string[]): string => execFileSync("ss", args, { encoding: "utf8" });
 

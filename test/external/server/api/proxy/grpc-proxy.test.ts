@@ -13,7 +13,7 @@ import { waitUntil } from "../../../../support/time/wait-until.ts";
 import { startEtcd } from "../../../../support/members/start-members.ts";
 import type { ClusterMember } from "../../../../support/members/cluster.ts";
 import { comparable, comparableResult } from "./comparable.ts";
-import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
+import { startProxy, type Implementation, type RunningProxy } from "../../../../support/members/running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

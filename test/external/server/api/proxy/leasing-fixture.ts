@@ -7,7 +7,7 @@ import { bytes, text } from "../../../../support/storage/test-machine.ts";
 import { waitUntil } from "../../../../support/time/wait-until.ts";
 import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
 import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { startProxy, type Implementation, type RunningProxy } from "./running-proxy.ts";
+import { startProxy, type Implementation, type RunningProxy } from "../../../../support/members/running-proxy.ts";
 
 /** The implementations of the member and of the two proxies in front of it. */
 export type Implementations = readonly [server: Implementation, first: Implementation, second: Implementation];

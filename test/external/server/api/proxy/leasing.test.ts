@@ -15,7 +15,7 @@ import {
   read,
   type Implementations,
 } from "./leasing-fixture.ts";
-import type { RunningProxy } from "./running-proxy.ts";
+import type { RunningProxy } from "../../../../support/members/running-proxy.ts";
 
 /**
  * The number of reads that must be served from the cache. A leasing proxy caches the keys that it owns, and records its

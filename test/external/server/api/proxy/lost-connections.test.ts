@@ -4,7 +4,7 @@ import { bytes } from "../../../../support/clients/etcd-client.ts";
 import { TcpProxy, type ProxiedConnection } from "../../../../support/network/tcp-proxy.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 import { startEtcd } from "../../../../support/members/start-members.ts";
-import { startProxy } from "./running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
 
 test("the proxy's watches, lease renewals and calls survive lost connections to the cluster, and no event is lost or duplicated", async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { TestCA } from "../../../../support/tls/certificates.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { runToExit } from "./running-proxy.ts";
+import { runToExit } from "../../../../support/members/running-proxy.ts";
 
 const GATEWAY = ["gateway", "start"] as const;
 const PROXY = ["grpc-proxy", "start"] as const;

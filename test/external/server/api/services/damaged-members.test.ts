@@ -10,7 +10,7 @@ import type { ClusterMember } from "../../../../support/members/cluster.ts";
 import { damagedCluster, valueOf } from "../../../../support/members/damaged-cluster.ts";
 import { agreedLeader, makeLeader } from "../../../../support/members/leadership.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startProxy } from "../proxy/running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 
 const COMPARE_BOTH = `value("k/0") = "${valueOf(0)}"\nvalue("k/1") = "${valueOf(1)}"\n\nput result equal\n\n\n`;
 const PAIRS = [0, 1, 2].map((number) => `k/${number}\n${valueOf(number)}\n`);

@@ -4,7 +4,7 @@ import { bytes } from "../../../../support/clients/etcd-client.ts";
 import { freePorts } from "../../../../support/network/free-ports.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";
 import { startCluster } from "../../../../support/members/start-members.ts";
-import { SpanCollector, type CollectedSpan } from "./span-collector.ts";
+import { SpanCollector, type CollectedSpan } from "../../../../support/metrics/span-collector.ts";
 
 const TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
 const PARENT_SPAN_ID = "b7ad6b7169203331";

@@ -7,7 +7,15 @@ import { Auth, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
 import { storedState, type StoredState } from "../../../../support/clients/stored-state.ts";
 import type { Verdicts } from "../../../../support/harness/verdicts.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { convertBack, copyOf, finalState, memberSites, startAt, withFault, type MemberSite } from "./member-site.ts";
+import {
+  convertBack,
+  copyOf,
+  finalState,
+  memberSites,
+  startAt,
+  withFault,
+  type MemberSite,
+} from "../../../../support/members/member-site.ts";
 
 const FLAGS = ["--heartbeat-interval=10", "--election-timeout=100", "--snapshot-count=20"];
 const FAULT_MESSAGE = "the fault has struck";

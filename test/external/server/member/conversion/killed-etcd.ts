@@ -8,7 +8,15 @@ import type { Verdicts } from "../../../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../../../support/members/cluster.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";
 import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { checkDataDir, convertBack, copyOf, finalState, memberSites, startAt, type MemberSite } from "./member-site.ts";
+import {
+  checkDataDir,
+  convertBack,
+  copyOf,
+  finalState,
+  memberSites,
+  startAt,
+  type MemberSite,
+} from "../../../../support/members/member-site.ts";
 import { mixedWrites } from "./mixed-writes.ts";
 
 const SNAPSHOT_COUNT = 200;

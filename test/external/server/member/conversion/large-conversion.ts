@@ -6,7 +6,7 @@ import type { Verdicts } from "../../../../support/harness/verdicts.ts";
 import type { ClusterMember } from "../../../../support/members/cluster.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";
 import { MemoryCgroup } from "../../../../support/processes/memory-cgroup.ts";
-import { convertBack, memberSites, startAt } from "./member-site.ts";
+import { convertBack, memberSites, startAt } from "../../../../support/members/member-site.ts";
 
 const VALUE_BYTES = 6000;
 const KEYS = 333_400;

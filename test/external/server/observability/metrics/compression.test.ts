@@ -5,7 +5,7 @@ import { gunzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
-import { startProxy } from "../../api/proxy/running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 
 const ENCODINGS = [
   [undefined, undefined],

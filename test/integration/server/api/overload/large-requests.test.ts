@@ -6,7 +6,7 @@ import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { messagePrefix, PREFIX_BYTES } from "../../../../../server/api/grpc/message-reader.ts";
 import { KV, Lease, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { startProxy } from "../../../../external/server/api/proxy/running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 import { EtcdClient } from "../../../../support/clients/etcd-client.ts";
 import { atEnd } from "../../../../support/harness/lifetime.ts";
 import type { ClusterMember } from "../../../../support/members/cluster.ts";

@@ -3,7 +3,7 @@ import { Client } from "../../../../../server/client/client.ts";
 import { observeLeaders } from "../../../../../server/client/election.ts";
 import { KeptLease } from "../../../../../server/client/kept-lease.ts";
 import { watchChanges } from "../../../../../server/client/watch-changes.ts";
-import { startProxy } from "../../../../external/server/api/proxy/running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 import { bytes } from "../../../../support/clients/etcd-client.ts";
 import { TOKEN_KINDS } from "../../../../support/members/authentication.ts";
 import { collect, connect, post, startMember, startWaitingCalls, text, under, type Member } from "./access-fixture.ts";

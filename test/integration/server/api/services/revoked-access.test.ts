@@ -3,7 +3,7 @@ import type { Client } from "../../../../../server/client/client.ts";
 import { KeptLease } from "../../../../../server/client/kept-lease.ts";
 import { watchChanges } from "../../../../../server/client/watch-changes.ts";
 import { Permission_Type as PermissionType } from "../../../../../server/lib/proto/gen/auth_pb.js";
-import { startProxy } from "../../../../external/server/api/proxy/running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 import { bytes } from "../../../../support/clients/etcd-client.ts";
 import {
   collect,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { KV, type TxnRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { startProxy } from "../../../../external/server/api/proxy/running-proxy.ts";
+import { startProxy } from "../../../../support/members/running-proxy.ts";
 import { bytes, details, EtcdClient } from "../../../../support/clients/etcd-client.ts";
 import { atEnd, forAll } from "../../../../support/harness/lifetime.ts";
 import { serverBinary } from "../../../../support/members/server-binary.ts";

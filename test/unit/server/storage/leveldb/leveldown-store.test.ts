@@ -6,7 +6,7 @@ import { afterEach, describe, expect, test, vi } from "vitest";
 import type { Store, StoreRange, StoreRow } from "../../../../../server/storage/backend/store.ts";
 import { must } from "../../../../../server/lib/base/assert.ts";
 import { compareBytes } from "../../../../../server/lib/base/bytes.ts";
-import { callLeveldown } from "../../../../../server/storage/leveldb/leveldown-database.ts";
+import { callLeveldown } from "../../../../../server/storage/leveldown/leveldown-database.ts";
 import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
 import { tempFolder } from "../../../../support/harness/temp-folder.ts";
 import { damageOf, isUnreadable } from "../../../../../server/lib/ports/damage-error.ts";

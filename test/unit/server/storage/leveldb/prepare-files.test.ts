@@ -9,7 +9,7 @@ import { must } from "../../../../../server/lib/base/assert.ts";
 import { copyReadableRows } from "../../../../../server/storage/leveldb/copy-readable-rows.ts";
 import { encodeLogRecord, LOG_BLOCK_BYTES, LogInspector } from "../../../../../server/storage/leveldb/leveldb-log.ts";
 import { fileNumbers, manifestPath, readManifest } from "../../../../../server/storage/leveldb/leveldb-manifest.ts";
-import { callLeveldown, openDatabase } from "../../../../../server/storage/leveldb/leveldown-database.ts";
+import { callLeveldown, openDatabase } from "../../../../../server/storage/leveldown/leveldown-database.ts";
 import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
 import { MAX_UNTRIMMED_BYTES, prepareFiles } from "../../../../../server/storage/leveldb/prepare-files.ts";
 import { cloneStore } from "../../../../../server/storage/store/clone-store.ts";
