@@ -94,6 +94,14 @@ export class ReplacementCourse extends DisasterCourse {
     if (missing.length > 0) throw this.#failure("way back", `the writes ${missing.join()} do not come back`);
   }
 
+  /** The operator accepts whatever request its status advises. */
+  async recoverAsAdvised() {
+    if (!(await this.play("recoverAsAdvised", [this.site], 1))) return false;
+    const { reason, message } = this.moves.condition(this.site, "Ready");
+    if (reason === "RecoveryBlocked") throw this.#failure("advice", `the advised request is refused: ${message}`);
+    return true;
+  }
+
   async #live() {
     const primary = this.#isStandby ? "x" : this.site;
     for (let count = 2 + this.#random.below(4); count > 0; count--) {
@@ -121,17 +129,9 @@ export class ReplacementCourse extends DisasterCourse {
 
   async #request(isRecovery) {
     if (!isRecovery) return this.play("restore", [this.site, this.#pick(SOURCES), this.#pick(REPLACED_DATA)], 1);
-    if (this.#oneIn(2) && (await this.#recoverAsAdvised())) return true;
+    if (this.#oneIn(2) && (await this.recoverAsAdvised())) return true;
     const store = this.#isStandby && this.#oneIn(3) ? undefined : "s";
     return this.play("recoverFrom", [this.site, this.#pick(["Any", "Newest", "Oldest"]), store], 1);
-  }
-
-  /** The operator accepts whatever request its status advises. */
-  async #recoverAsAdvised() {
-    if (!(await this.play("recoverAsAdvised", [this.site], 1))) return false;
-    const { reason, message } = this.moves.condition(this.site, "Ready");
-    if (reason === "RecoveryBlocked") throw this.#failure("advice", `the advised request is refused: ${message}`);
-    return true;
   }
 
   /** Clients write whenever the cluster serves, until a mishap strikes. */
