@@ -40,7 +40,7 @@ test("ordinal 2 is promoted on its volume, and one old copy stays beside the sec
   await waitForMessage("RecoveryPossible", "member: y-2");
   expect(condition("RecoveryPossible").message).not.toContain("storeRef");
   request("y-0");
-  await waitForMessage("Ready", "has newer data than y-0");
+  await waitForMessage("Ready", "have newer data than y-0");
   const [first, kept, promoted] = ["y-0", "y-1", "y-2"].map(claimUid);
   simulation.members.faults.isSlow = true;
   request("y-2");
