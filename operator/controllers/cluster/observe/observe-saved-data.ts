@@ -9,7 +9,7 @@ import { BY_CLUSTER_REF } from "../../backup/backup-indexes.ts";
 import type { ControllerDependencies } from "../../controller-dependencies.ts";
 import type { ClusterObjects } from "../cluster-objects.ts";
 
-/** Observes the backups that a person needs to know of once the cluster has lost its members' volumes. */
+/** Observes the backups that the status names for kept copies, and after the loss of all members' volumes. */
 export function observeSavedData(
   { informers }: Pick<ControllerDependencies, "informers">,
   cluster: EtcdCluster,

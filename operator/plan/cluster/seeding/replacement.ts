@@ -48,7 +48,7 @@ export interface MemberSnapshot {
   readonly message: string;
 }
 
-/** What the cluster's EtcdBackups have saved of data that no longer serves. */
+/** The cluster's EtcdBackups of replaced data and of single volumes. */
 export interface SavedData {
   /** The whole snapshot with the highest revision, if it has replaced data. A restore takes that one only by name. */
   readonly replaced?: Pick<MemberSnapshot, "name" | "revision">;

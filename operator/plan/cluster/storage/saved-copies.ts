@@ -2,10 +2,10 @@ import { isStored, type SnapshotVerdict } from "../../../types/backup/snapshot-v
 import type { Observation } from "../observation.ts";
 import type { SavedData } from "../seeding/replacement.ts";
 
-/** A copy whose backup has met trouble is the last resort. */
+/** A copy ranks lower if its backup is partial, and lowest if the backup could read no data. */
 const RANKS: Readonly<Partial<Record<SnapshotVerdict, number>>> = { Partial: 1, Unreadable: 2, Empty: 2 };
 
-/** Orders kept copies by what their backups have found, the most promising one first. */
+/** Sorts kept copies by the state of their last backup, and then by its revision. The best copy comes first. */
 export function rankCopies<T extends { readonly ordinal: number }>(
   observation: Observation,
   copies: readonly T[],
