@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
-import { archiveState } from "../../operator/backup/archive/archive-state.ts";
-import { Inventory } from "../../operator/backup/archive/inventory.ts";
-import { segmentKey } from "../../operator/backup/archive/segment-name.ts";
-import { OPERATOR_NODE_FLAGS } from "../../tools/build/launcher.ts";
+import { archiveState } from "#/operator/backup/archive/archive-state.ts";
+import { Inventory } from "#/operator/backup/archive/inventory.ts";
+import { segmentKey } from "#/operator/backup/archive/segment-name.ts";
+import { OPERATOR_NODE_FLAGS } from "#/tools/build/launcher.ts";
 import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { positiveNumber } from "./shared/numbers.ts";

@@ -1,5 +1,5 @@
 import { Option } from "commander";
-import { down, startKubeadmNetwork } from "../../tools/kubernetes/cluster.ts";
+import { down, startKubeadmNetwork } from "#/tools/kubernetes/cluster.ts";
 import { keepOption, suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import type { KubeadmNode } from "./kubeadm/kubeadm-node.ts";

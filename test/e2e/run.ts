@@ -1,4 +1,4 @@
-import { errorChainMessages } from "../../tools/error-chain-messages.ts";
+import { errorChainMessages } from "#/tools/error-chain-messages.ts";
 import {
   addedWorkers,
   deleteWorker,
@@ -7,8 +7,8 @@ import {
   loadImage,
   runningStore,
   up,
-} from "../../tools/kubernetes/cluster.ts";
-import { KVORUM_IMAGE } from "../../tools/kubernetes/image.ts";
+} from "#/tools/kubernetes/cluster.ts";
+import { KVORUM_IMAGE } from "#/tools/kubernetes/image.ts";
 import { suiteCommand } from "../support/harness/suite-command.ts";
 import { Verdicts } from "../support/harness/verdicts.ts";
 import { collectDiagnostics } from "./harness/collect-diagnostics.ts";

@@ -24,7 +24,9 @@ export function listLongerFiles(): readonly string[] {
 
 /** Lists the files in which a plain `npm test` tries only a few seeds. */
 export function listSearches(): readonly string[] {
-  return listUnitFiles().filter((file) => readFileSync(join(repositoryRoot, file), "utf8").includes("searchSize("));
+  return listUnitFiles().filter((file) =>
+    /search(Size|Stride)\(/.test(readFileSync(join(repositoryRoot, file), "utf8")),
+  );
 }
 
 /** Selects files as Vitest does: by a part of the path, in any letter case. */

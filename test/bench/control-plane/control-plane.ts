@@ -1,6 +1,6 @@
 import type { Command } from "commander";
-import { KUBERNETES_MINOR, kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import { KUBERNETES_MINOR, kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { formatNumber } from "../shared/table.ts";
 import { CONTROL_PLANE_LAYOUT } from "./layout.ts";

@@ -1,4 +1,4 @@
-import { sampleLabels, sampleLines } from "../../../operator/types/metrics-text.ts";
+import { sampleLabels, sampleLines } from "#/operator/types/metrics-text.ts";
 
 /** One series of a counter, or of a histogram. */
 export interface Counter {

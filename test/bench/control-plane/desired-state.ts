@@ -1,5 +1,5 @@
-import type { KubeObject } from "../../external/server/api/control-plane/kube-api.ts";
-import { DEPLOYMENT_LABEL, unsettledReasons } from "../../external/server/api/control-plane/settled.ts";
+import type { KubeObject } from "#/test/external/server/api/control-plane/kube-api.ts";
+import { DEPLOYMENT_LABEL, unsettledReasons } from "#/test/external/server/api/control-plane/settled.ts";
 
 /** The label of a pod that a rollout changes. */
 export const VERSION_LABEL = "version";

@@ -1,9 +1,9 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import { seededRandom } from "../../../server/lib/base/prng.ts";
-import type { KubeApi, KubeObject } from "../../external/server/api/control-plane/kube-api.ts";
-import { ResourceWatcher } from "../../external/server/api/control-plane/resource-watcher.ts";
-import { WATCHED_RESOURCES } from "../../external/server/api/control-plane/watched-resources.ts";
-import { objectKey } from "../../external/server/api/control-plane/watched-state.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import type { KubeApi, KubeObject } from "#/test/external/server/api/control-plane/kube-api.ts";
+import { ResourceWatcher } from "#/test/external/server/api/control-plane/resource-watcher.ts";
+import { WATCHED_RESOURCES } from "#/test/external/server/api/control-plane/watched-resources.ts";
+import { objectKey } from "#/test/external/server/api/control-plane/watched-state.ts";
 
 /** The current objects of one resource. They come from a watch, because repeated lists would add load to the store. */
 export class ObjectCache implements AsyncDisposable {

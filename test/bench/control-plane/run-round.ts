@@ -1,8 +1,8 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import { STORE_FLAGS } from "../../external/server/api/control-plane/start-control-plane.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { STORE_FLAGS } from "#/test/external/server/api/control-plane/start-control-plane.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { perOperation } from "../shared/cpu-usage.ts";

@@ -1,4 +1,4 @@
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";
 import type { CpuUsage } from "../shared/cpu-usage.ts";
 import type { Figures } from "../shared/driver.ts";

@@ -3,7 +3,7 @@ import {
   startControlPlane,
   type ControlPlane,
   type ControlPlaneOptions,
-} from "../../external/server/api/control-plane/start-control-plane.ts";
+} from "#/test/external/server/api/control-plane/start-control-plane.ts";
 import type { Counters } from "./counters.ts";
 import { parseStoreRequests } from "./store-requests.ts";
 import { Workload } from "./workload.ts";

@@ -1,8 +1,8 @@
-import { compareWatcher } from "../../external/server/api/control-plane/compare-views.ts";
-import { matchingLines } from "../../external/server/api/control-plane/log-counts.ts";
-import { verifyMembersAgree, verifyNoRestart } from "../../external/server/api/control-plane/verify-run.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import type { Cluster } from "../../support/members/cluster.ts";
+import { compareWatcher } from "#/test/external/server/api/control-plane/compare-views.ts";
+import { matchingLines } from "#/test/external/server/api/control-plane/log-counts.ts";
+import { verifyMembersAgree, verifyNoRestart } from "#/test/external/server/api/control-plane/verify-run.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { Cluster } from "#/test/support/members/cluster.ts";
 import type { Counters } from "./counters.ts";
 import { stateDifferences } from "./desired-state.ts";
 import type { Sizes } from "./sizes.ts";

@@ -1,8 +1,8 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import { deploymentBody } from "../../external/server/api/control-plane/deployment-body.ts";
-import type { KubeApi } from "../../external/server/api/control-plane/kube-api.ts";
-import { SimulatedNodes } from "../../external/server/api/control-plane/simulated-nodes.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { deploymentBody } from "#/test/external/server/api/control-plane/deployment-body.ts";
+import type { KubeApi } from "#/test/external/server/api/control-plane/kube-api.ts";
+import { SimulatedNodes } from "#/test/external/server/api/control-plane/simulated-nodes.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { stateDifferences, VERSION_LABEL, type DesiredNamespace, type DesiredState } from "./desired-state.ts";
 import { ObjectCache } from "./object-cache.ts";
 import { deploymentSizes } from "./sizes.ts";

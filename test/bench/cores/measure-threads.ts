@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { must } from "../../../server/lib/base/assert.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { processMemory } from "../../support/processes/process-stats.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { processMemory } from "#/test/support/processes/process-stats.ts";
 import { readCpu } from "../shared/cpu-meter.ts";
 import type { Figures } from "../shared/driver.ts";
 

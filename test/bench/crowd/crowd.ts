@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { formatNumber } from "../shared/table.ts";
 import { fileLimitProblem } from "./file-limit.ts";

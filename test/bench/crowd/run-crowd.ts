@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../server/lib/base/assert.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { agreedLeader } from "../../support/members/leadership.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";
 import type { DriverSession } from "../shared/driver-session.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../server/lib/base/assert.ts";
-import { agreedLeader } from "../../support/members/leadership.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";
 import { perOperation } from "../shared/cpu-usage.ts";

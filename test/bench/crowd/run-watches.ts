@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../server/lib/base/assert.ts";
+import { must } from "#/server/lib/base/assert.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { withCpuPerOperation } from "../shared/cpu-meter.ts";
 import type { Figures } from "../shared/driver.ts";

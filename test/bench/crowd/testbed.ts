@@ -1,6 +1,6 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { agreedLeader } from "../../support/members/leadership.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { DriverSession } from "../shared/driver-session.ts";
 import type { DriverFlags, Figures } from "../shared/driver.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { SILENCE_FLAG } from "../../support/network/gateway-process.ts";
+import { SILENCE_FLAG } from "#/test/support/network/gateway-process.ts";
 import { CALLS_PER_SECOND, HOLDERS } from "./workload.ts";
 
 /** One way in which an application reaches the cluster. It is one table of the report. */

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { FaultMachines } from "../../support/faults/fault-machines.ts";
-import { CLIENTS } from "../../support/faults/routed-network.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { agreedLeader, transferLeadership } from "../../support/members/leadership.ts";
+import type { FaultMachines } from "#/test/support/faults/fault-machines.ts";
+import { CLIENTS } from "#/test/support/faults/routed-network.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader, transferLeadership } from "#/test/support/members/leadership.ts";
 import type { ClientKind } from "./client-kinds.ts";
 import type { FaultFigures } from "./figures.ts";
 import { monotonicMs } from "./workload.ts";

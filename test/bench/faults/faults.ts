@@ -1,7 +1,7 @@
 import type { Command } from "commander";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
-import { FaultMachines } from "../../support/faults/fault-machines.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import { FaultMachines } from "#/test/support/faults/fault-machines.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { removeOnExit, type Contender } from "../shared/contender.ts";
 import { buildDriver } from "../shared/driver.ts";
 import { writeResults } from "../shared/result-files.ts";

@@ -1,9 +1,9 @@
 // Runs the load of `shared/driver/history.go` through Kvorum's Node client with its default settings, and prints the
 // same history. The arguments are the key prefix and the endpoints. It runs until its standard input closes.
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../../../server/client/client.ts";
-import { KeptLease } from "../../../server/client/kept-lease.ts";
-import { KeySpace } from "../../../server/client/key-space.ts";
+import { Client } from "#/server/client/client.ts";
+import { KeptLease } from "#/server/client/kept-lease.ts";
+import { KeySpace } from "#/server/client/key-space.ts";
 import type { Call, HistoryRecord } from "./history.ts";
 import {
   CALL_TIMEOUT_MS,

@@ -1,5 +1,5 @@
 import { Command, Option } from "commander";
-import { serverBinary, type ServerBinary } from "../../support/members/server-binary.ts";
+import { serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
 import { countOption } from "../shared/numbers.ts";
 import * as shared from "../shared/options.ts";
 import { CLIENT_KINDS, type ClientKind } from "./client-kinds.ts";

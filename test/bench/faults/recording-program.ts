@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { createInterface } from "node:readline";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /** A running program of clients that prints one JSON record per line. It exits if this process does. */
 export class RecordingProgram<R> implements AsyncDisposable {

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
-import type { FaultMachines } from "../../support/faults/fault-machines.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { agreedLeader } from "../../support/members/leadership.ts";
-import { GatewayProcess } from "../../support/network/gateway-process.ts";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { FaultMachines } from "#/test/support/faults/fault-machines.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import { GatewayProcess } from "#/test/support/network/gateway-process.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";
 import { perOperation } from "../shared/cpu-usage.ts";
 import type { Figures } from "../shared/driver.ts";

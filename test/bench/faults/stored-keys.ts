@@ -1,6 +1,6 @@
-import { prefixEnd } from "../../../server/client/prefix-end.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import type { StoredKey } from "./safety.ts";
 
 /** Reads the keys of a history's puts, by the number of their put. */

@@ -1,7 +1,7 @@
 import { deepStrictEqual, ok } from "node:assert";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { parseJobResult } from "../../../operator/types/jobs/job-result.ts";
+import { parseJobResult } from "#/operator/types/jobs/job-result.ts";
 import { kvorumTool } from "../shared/server-tools.ts";
 import { checkRestored } from "./etcdutl-loads.ts";
 import type { Load } from "./feature.ts";

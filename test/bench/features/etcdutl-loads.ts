@@ -1,7 +1,7 @@
 import { deepStrictEqual } from "node:assert";
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ClusterMember, freeAddresses } from "../../support/members/cluster.ts";
+import { ClusterMember, freeAddresses } from "#/test/support/members/cluster.ts";
 import type { Figures } from "../shared/driver.ts";
 import { etcdutl } from "../shared/server-tools.ts";
 import type { Load } from "./feature.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../server/lib/base/assert.ts";
+import { must } from "#/server/lib/base/assert.ts";
 import type { Figures } from "../shared/driver.ts";
 import { anonymousMib } from "../shared/peak-memory.ts";
 import type { Row } from "./feature.ts";

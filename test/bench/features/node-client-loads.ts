@@ -1,7 +1,7 @@
 import { deepStrictEqual, ok, strictEqual } from "node:assert";
-import { must } from "../../../server/lib/base/assert.ts";
-import type { Entry } from "../../../server/client/entry.ts";
-import { acquireLock } from "../../../server/client/lock.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { Entry } from "#/server/client/entry.ts";
+import { acquireLock } from "#/server/client/lock.ts";
 import type { Feature } from "./feature.ts";
 import { seededKeys, type SeededKeys } from "./seeded-keys.ts";
 

@@ -1,12 +1,12 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { MEMBER_CONTAINER, memberSelector } from "../../../operator/types/names.ts";
-import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
-import { KUBERNETES_MINOR, kubernetesBinaryForVersion } from "../../../tools/kubernetes/binaries.ts";
-import { etcd37 } from "../../../tools/programs/etcd-binaries.ts";
-import { NAMESPACE, StoredObjects } from "../../simulation/operator/controllers/stored-objects.ts";
-import { FakeKube } from "../../support/fake-kube/fake-kube.ts";
-import { etcdBackupStore, etcdCluster, PLAIN, VOLUME } from "../../support/operator/operator-objects.ts";
+import { MEMBER_CONTAINER, memberSelector } from "#/operator/types/names.ts";
+import { shellQuote } from "#/server/cli/io/shell-quote.ts";
+import { KUBERNETES_MINOR, kubernetesBinaryForVersion } from "#/tools/kubernetes/binaries.ts";
+import { etcd37 } from "#/tools/programs/etcd-binaries.ts";
+import { NAMESPACE, StoredObjects } from "#/test/simulation/operator/controllers/stored-objects.ts";
+import { FakeKube } from "#/test/support/fake-kube/fake-kube.ts";
+import { etcdBackupStore, etcdCluster, PLAIN, VOLUME } from "#/test/support/operator/operator-objects.ts";
 import type { Testbed } from "./testbed.ts";
 
 export const CLUSTER = "x";

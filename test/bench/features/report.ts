@@ -1,4 +1,4 @@
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { formatRatio } from "../shared/comparison-table.ts";
 import { ETCD, KVORUM, type Contender } from "../shared/contender.ts";
 import { summarizeFigure, type Sample } from "../shared/summary.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { Client } from "../../../server/client/client.ts";
-import { KeySpace } from "../../../server/client/key-space.ts";
-import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
+import { Client } from "#/server/client/client.ts";
+import { KeySpace } from "#/server/client/key-space.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
 import type { Row } from "./feature.ts";
 import { VALUE_BYTES, type Testbed } from "./testbed.ts";
 

@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { must } from "../../../server/lib/base/assert.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
-import { LoggedProcess } from "../../support/processes/logged-process.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { LoggedProcess } from "#/test/support/processes/logged-process.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { DriverSession } from "../shared/driver-session.ts";
 import { driverTlsFlags, issueCertificate } from "../shared/mutual-tls.ts";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Figures } from "../shared/driver.ts";
 
 /** The text is etcd's. */

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { compare } from "../shared/comparison.ts";
 import { diskShortage } from "../shared/disk.ts";
 import { largeLayout } from "./layout.ts";

@@ -1,5 +1,5 @@
 import { Command } from "commander";
-import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import { MemoryCgroup } from "#/test/support/processes/memory-cgroup.ts";
 import { freeBytes } from "../shared/disk.ts";
 import { gigabytesOption, largeValues, type Store } from "../shared/large-values.ts";
 import { countOption } from "../shared/numbers.ts";

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { MemoryCgroup } from "#/test/support/processes/memory-cgroup.ts";
 import { withPeakMemory } from "../shared/peak-memory.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { comparisonTable } from "../shared/comparison-table.ts";
 import { requireFreeDisk } from "../shared/disk.ts";
 import { buildDriver } from "../shared/driver.ts";

@@ -1,5 +1,5 @@
-import type { ClientTls } from "../../support/clients/etcd-client.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { ClientTls } from "#/test/support/clients/etcd-client.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { quotaBytes } from "../shared/disk.ts";
 import { DisturbanceMeter } from "../shared/disturbance-meter.ts";

@@ -1,10 +1,10 @@
 import { rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { must } from "../../../server/lib/base/assert.ts";
-import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../support/members/cluster.ts";
-import { metricSum, waitUntilLevel } from "../../support/members/follower-progress.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { metricSum, waitUntilLevel } from "#/test/support/members/follower-progress.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { COMPACTION_FINISHED } from "../large/compactions.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { startCluster, type Contender } from "../shared/contender.ts";

@@ -1,4 +1,4 @@
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { ETCD, KVORUM, type Contender } from "./contender.ts";
 import { withWholeTimeOfEtcd } from "./cpu-usage.ts";
 import { disturbanceReasons } from "./disturbance.ts";

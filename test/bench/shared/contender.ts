@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster, type ClusterOptions } from "../../support/members/cluster.ts";
-import { MemoryCgroup } from "../../support/processes/memory-cgroup.ts";
-import { serverBinary, type ServerBinary } from "../../support/members/server-binary.ts";
+import { Cluster, type ClusterOptions } from "#/test/support/members/cluster.ts";
+import { MemoryCgroup } from "#/test/support/processes/memory-cgroup.ts";
+import { serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
 
 /** A server that the benchmark compares with others, together with its extra flags. It is one column of the report. */
 export interface Contender {

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { processCpuSeconds, statCpuSeconds } from "../../support/processes/process-stats.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { processCpuSeconds, statCpuSeconds } from "#/test/support/processes/process-stats.ts";
 import { cpuUsage, perOperation, type CpuReading, type CpuUsage } from "./cpu-usage.ts";
 import type { Figures } from "./driver.ts";
 

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { TICKS_PER_SECOND } from "../../support/processes/process-stats.ts";
+import { TICKS_PER_SECOND } from "#/test/support/processes/process-stats.ts";
 import { machinePercent, type Disturbance } from "./disturbance.ts";
 import { otherProgramsCpuSeconds, readProcesses } from "./other-programs.ts";
 import { SpeedProbe } from "./speed-probe.ts";

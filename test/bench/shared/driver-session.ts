@@ -1,5 +1,5 @@
 import { createInterface } from "node:readline";
-import { must } from "../../../server/lib/base/assert.ts";
+import { must } from "#/server/lib/base/assert.ts";
 import { driverCommand, type DriverFlags, type Figures } from "./driver.ts";
 import { runProgram } from "./run-program.ts";
 

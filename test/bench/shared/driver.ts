@@ -1,9 +1,9 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { must } from "../../../server/lib/base/assert.ts";
-import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
-import { goBinary } from "../../../tools/programs/go-binaries.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { NEWER_ETCD } from "#/tools/programs/etcd-binaries.ts";
+import { goBinary } from "#/tools/programs/go-binaries.ts";
 import { runProgram } from "./run-program.ts";
 
 const NAME = "bench-driver";

@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { BuildableCommit } from "../../integration/promises/built-release.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { BuildableCommit } from "#/test/integration/promises/built-release.ts";
 
 /** The length of the releases' names, so that a commit shares its build with the release that it is. */
 const NAME_LENGTH = 8;

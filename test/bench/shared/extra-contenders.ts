@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
+import { ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
 import { KVORUM, parseContender, splitFlags, type Contender } from "./contender.ts";
 import { earlierCommit } from "./earlier-commit.ts";
 

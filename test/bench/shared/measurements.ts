@@ -1,5 +1,5 @@
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { processDiskReadBytes, processMemory } from "../../support/processes/process-stats.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { processDiskReadBytes, processMemory } from "#/test/support/processes/process-stats.ts";
 import { withCpuPerOperation } from "./cpu-meter.ts";
 import { usedBytes } from "./disk.ts";
 import type { Driver, Figures } from "./driver.ts";

@@ -1,5 +1,5 @@
-import type { ClientTls } from "../../support/clients/etcd-client.ts";
-import { TestCA } from "../../support/tls/certificates.ts";
+import type { ClientTls } from "#/test/support/clients/etcd-client.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 /** Writes a CA and an ECDSA certificate that members and clients share. */
 export async function issueCertificate(folder: string): Promise<ClientTls> {

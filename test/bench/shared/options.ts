@@ -1,5 +1,5 @@
 import { InvalidArgumentError, Option } from "commander";
-import { serverOption } from "../../support/harness/suite-command.ts";
+import { serverOption } from "#/test/support/harness/suite-command.ts";
 import { etcdContender, KVORUM, parseContender, type Contender } from "./contender.ts";
 import { extraContenders } from "./extra-contenders.ts";
 import { countOption, nonNegativeInteger, positiveInteger } from "./numbers.ts";

@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { statFields, TICKS_PER_SECOND } from "../../support/processes/process-stats.ts";
+import { statFields, TICKS_PER_SECOND } from "#/test/support/processes/process-stats.ts";
 
 /** PF_KTHREAD in the flags of /proc/PID/stat. */
 const KERNEL_THREAD_FLAG = 0x20_00_00;

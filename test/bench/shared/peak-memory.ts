@@ -1,4 +1,4 @@
-import { processMemory } from "../../support/processes/process-stats.ts";
+import { processMemory } from "#/test/support/processes/process-stats.ts";
 import type { Figures } from "./driver.ts";
 
 const SAMPLE_EVERY_MS = 20;

@@ -1,4 +1,4 @@
-import { must } from "../../../server/lib/base/assert.ts";
+import { must } from "#/server/lib/base/assert.ts";
 import { describeDisturbances, disturbanceReasons } from "./disturbance.ts";
 import type { Sample } from "./summary.ts";
 

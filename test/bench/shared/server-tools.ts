@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { etcdutl37 } from "../../../tools/programs/etcd-binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { ServerBinary } from "../../support/members/server-binary.ts";
+import { etcdutl37 } from "#/tools/programs/etcd-binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
 
 /** The main module of each of Kvorum's tools. */
 const SOURCES = {

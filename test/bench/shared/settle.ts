@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { processCpuSeconds } from "../../support/processes/process-stats.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { processCpuSeconds } from "#/test/support/processes/process-stats.ts";
 
 /** The share of a core below which a member counts as idle. */
 const IDLE_CPU_SHARE = 0.1;

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { availableParallelism, cpus, loadavg, totalmem } from "node:os";
-import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
-import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { shellQuote } from "#/server/cli/io/shell-quote.ts";
+import { NEWER_ETCD } from "#/tools/programs/etcd-binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import type { Contender } from "./contender.ts";
 
 const GO_CLIENT = `etcd's Go client ${NEWER_ETCD}`;

@@ -1,4 +1,4 @@
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import type { Disturbance } from "./disturbance.ts";
 import type { Figures } from "./driver.ts";
 import { pooledPercentile, type Histogram } from "./histogram.ts";

@@ -1,4 +1,4 @@
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 
 const PROGRESS_EVERY_MS = 30_000;
 const CHECK_EVERY_MS = 500;

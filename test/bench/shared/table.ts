@@ -1,4 +1,4 @@
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 
 /** A bound for the ratio of Kvorum's figure to another server's. */
 export interface Target {

@@ -1,4 +1,4 @@
-import { freePorts } from "../../support/network/free-ports.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 import { driverFor } from "../shared/driver.ts";
 
 /** TCP relays that delay the traffic between members. Each is a process of the Go driver in front of one peer port. */

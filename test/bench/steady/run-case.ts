@@ -1,4 +1,4 @@
-import { must } from "../../../server/lib/base/assert.ts";
+import { must } from "#/server/lib/base/assert.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 import { DisturbanceMeter } from "../shared/disturbance-meter.ts";

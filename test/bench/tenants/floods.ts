@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import type { StepResult } from "../shared/comparison.ts";
 import { etcdContender, scratchFolder } from "../shared/contender.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";

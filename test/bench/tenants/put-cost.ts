@@ -1,6 +1,6 @@
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { metricFamilies } from "../../support/metrics/metric-families.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { metricFamilies } from "#/test/support/metrics/metric-families.ts";
 import { CpuMeter } from "../shared/cpu-meter.ts";
 import { driverFor, type Figures } from "../shared/driver.ts";
 import { waitUntilIdle, type IdleWait } from "../shared/settle.ts";

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { scratchFolder, startCluster, type Contender } from "../shared/contender.ts";
 
 const QUOTA_BYTES = 8 * 1024 ** 3;

@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import type { Contender } from "../shared/contender.ts";
 import { buildDriver } from "../shared/driver.ts";
 import { writeResults } from "../shared/result-files.ts";

@@ -1,5 +1,5 @@
-import type { EtcdBackupScheduleStatus } from "../../../operator/types/backup/etcd-backup-schedule.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { EtcdBackupScheduleStatus } from "#/operator/types/backup/etcd-backup-schedule.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition } from "./cluster-under-test.ts";
 import type { TestCase } from "./test-case.ts";
 

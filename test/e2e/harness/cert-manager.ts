@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { goBinary, goModuleSource } from "../../../tools/programs/go-binaries.ts";
-import { kubeconfigPath, kubectl } from "../../../tools/kubernetes/cluster.ts";
-import { PINS } from "../../../tools/pins.ts";
+import { goBinary, goModuleSource } from "#/tools/programs/go-binaries.ts";
+import { kubeconfigPath, kubectl } from "#/tools/kubernetes/cluster.ts";
+import { PINS } from "#/tools/pins.ts";
 
 const MODULE = `github.com/cert-manager/cert-manager@v${PINS.certManager.version}`;
 const NAME = "cert-manager";

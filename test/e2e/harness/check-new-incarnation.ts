@@ -1,4 +1,4 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { APPEND_PREFIX } from "../observer/appending-client.ts";
 import { hashMembers } from "../observer/hash-members.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 import { startGoClient } from "./go-client.ts";
 import type { TestCase } from "./test-case.ts";

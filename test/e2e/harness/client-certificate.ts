@@ -1,7 +1,7 @@
-import { certificateSecretName, clientServiceName } from "../../../operator/types/names.ts";
-import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
-import { secretBytes } from "../../../operator/types/secret-bytes.ts";
-import type { ClientTls } from "../../../server/client/client-tls.ts";
+import { certificateSecretName, clientServiceName } from "#/operator/types/names.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { secretBytes } from "#/operator/types/secret-bytes.ts";
+import type { ClientTls } from "#/server/client/client-tls.ts";
 import type { Secret } from "./kube-objects.ts";
 import type { NamespaceObjects } from "./namespace-objects.ts";
 

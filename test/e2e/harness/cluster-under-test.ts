@@ -1,8 +1,8 @@
-import { hexId, parseHexId } from "../../../operator/types/hex-id.ts";
-import type { Condition } from "../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
-import type { EtcdClusterStatus } from "../../../operator/types/cluster/etcd-cluster-status.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { hexId, parseHexId } from "#/operator/types/hex-id.ts";
+import type { Condition } from "#/operator/types/condition.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import type { EtcdClusterStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { NamedClient } from "../observer/hash-members.ts";
 import type { Observer } from "../observer/observer.ts";
 import type { EndState } from "../observer/same-end-state.ts";

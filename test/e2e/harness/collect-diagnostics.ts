@@ -1,4 +1,4 @@
-import { kubectl } from "../../../tools/kubernetes/cluster.ts";
+import { kubectl } from "#/tools/kubernetes/cluster.ts";
 import type { OperatorDeployment } from "./operator-deployment.ts";
 
 const LOG_LINES = 40;

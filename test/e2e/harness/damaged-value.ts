@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { volumesFolder } from "../../../tools/kubernetes/cluster.ts";
-import { findText, flipBit } from "../../support/storage/damaged-files.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { volumesFolder } from "#/tools/kubernetes/cluster.ts";
+import { findText, flipBit } from "#/test/support/storage/damaged-files.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 import type { TestCase } from "./test-case.ts";
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
-import { Client } from "../../../server/client/client.ts";
-import type { ClientTls } from "../../../server/client/client-tls.ts";
+import { Client } from "#/server/client/client.ts";
+import type { ClientTls } from "#/server/client/client-tls.ts";
 
 /** Caches one client per pod address. */
 export class EtcdClients {

@@ -3,8 +3,8 @@ import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 
 interface HashKv {

@@ -1,8 +1,8 @@
 import { mkdtempDisposableSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { readAppendedKeys } from "../observer/appending-client.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 import { startGoClient } from "./go-client.ts";

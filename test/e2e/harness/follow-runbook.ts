@@ -3,11 +3,11 @@ import { mkdtempDisposableSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
-import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
-import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { RUNBOOK_COMMANDS } from "../../support/docs/runbook-pages.ts";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { kubectlPath } from "#/tools/kubernetes/kubectl.ts";
+import { kubeconfigPath } from "#/tools/kubernetes/layout.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { RUNBOOK_COMMANDS } from "#/test/support/docs/runbook-pages.ts";
 import type { TestCase } from "./test-case.ts";
 
 const COMMAND_TIMEOUT_MS = 120_000;

@@ -1,6 +1,6 @@
-import { loadProgram, nodeName } from "../../../tools/kubernetes/cluster.ts";
-import { NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
-import { goBinary } from "../../../tools/programs/go-binaries.ts";
+import { loadProgram, nodeName } from "#/tools/kubernetes/cluster.ts";
+import { NEWER_ETCD } from "#/tools/programs/etcd-binaries.ts";
+import { goBinary } from "#/tools/programs/go-binaries.ts";
 import type { TestCase } from "./test-case.ts";
 
 /**

@@ -1,4 +1,4 @@
-import { Client } from "../../../server/client/client.ts";
+import { Client } from "#/server/client/client.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 
 export const MEBIBYTE = 2 ** 20;

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { kubectlWithInput, loadProgram } from "../../../tools/kubernetes/cluster.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { allowsIngress } from "../../support/kubernetes/network-policy.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { kubectlWithInput, loadProgram } from "#/tools/kubernetes/cluster.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { allowsIngress } from "#/test/support/kubernetes/network-policy.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { ROOT } from "./source-chart.ts";
 
 const MANUAL_PAGE = readFileSync(join(repositoryRoot, "docs/operator/move-in.md"), "utf8");

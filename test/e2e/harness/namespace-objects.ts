@@ -1,7 +1,7 @@
-import { LABELS } from "../../../operator/types/names.ts";
-import type { EtcdBackup } from "../../../operator/types/backup/etcd-backup.ts";
-import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { LABELS } from "#/operator/types/names.ts";
+import type { EtcdBackup } from "#/operator/types/backup/etcd-backup.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Claim, KubeEvent, List, Pod, Secret, StatefulSet } from "./kube-objects.ts";
 import type { KubeReader } from "./kube-reader.ts";
 

@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { FailpointName } from "../../../operator/config/failpoints.ts";
-import { helmPath, kubeconfigPath, kubectl } from "../../../tools/kubernetes/cluster.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { FailpointName } from "#/operator/config/failpoints.ts";
+import { helmPath, kubeconfigPath, kubectl } from "#/tools/kubernetes/cluster.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { List, Pod } from "./kube-objects.ts";
 import type { KubeReader } from "./kube-reader.ts";
 

@@ -1,4 +1,4 @@
-import { manualPages } from "../../support/docs/manual.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
 
 /** Applies the README's manifest as it stands, and returns the cluster once it is ready. */
 export async function createReadmeCluster(test, writesPerSecond) {

@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { dirname, join } from "node:path";
-import { kubectlPath } from "../../../tools/kubernetes/kubectl.ts";
-import { kubeconfigPath } from "../../../tools/kubernetes/layout.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { kubectlPath } from "#/tools/kubernetes/kubectl.ts";
+import { kubeconfigPath } from "#/tools/kubernetes/layout.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 /**
  * Runs the built `kubectl kvorum` plugin in the scenario's namespace, and returns its exit code and output. The PATH

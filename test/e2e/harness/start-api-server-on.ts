@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { startApiServer } from "../../external/server/api/control-plane/start-control-plane.ts";
+import { startApiServer } from "#/test/external/server/api/control-plane/start-control-plane.ts";
 import { serviceAddress, startRelay } from "./standby/site-link.ts";
 
 /**

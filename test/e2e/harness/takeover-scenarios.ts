@@ -1,6 +1,6 @@
-import { Client } from "../../../server/client/client.ts";
-import { OpenSessions } from "../../support/clients/open-sessions.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Client } from "#/server/client/client.ts";
+import { OpenSessions } from "#/test/support/clients/open-sessions.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { APPEND_PREFIX } from "../observer/appending-client.ts";
 import type { Scenario } from "./scenario.ts";
 import { ROOT } from "./source-chart.ts";

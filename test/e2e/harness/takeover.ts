@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../../../server/client/client.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Client } from "#/server/client/client.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { AppendingClient, readAppendedKeys } from "../observer/appending-client.ts";
 import { noWriteLost } from "../observer/no-write-lost.ts";
 import { RevisionWatcher } from "../observer/revision-watcher.ts";

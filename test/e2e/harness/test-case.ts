@@ -1,9 +1,9 @@
-import type { EtcdClusterSpecInput } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
-import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { kubectl, kubectlWithInput, loadS3Gateway } from "../../../tools/kubernetes/cluster.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import type { ClientTls } from "#/server/client/client-tls.ts";
+import { kubectl, kubectlWithInput, loadS3Gateway } from "#/tools/kubernetes/cluster.ts";
 import { s3ServerManifests } from "./s3-server.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { Observer, type Finding, type InvariantOptions } from "../observer/observer.ts";
 import { clientCertificate } from "./client-certificate.ts";
 import { ClusterUnderTest } from "./cluster-under-test.ts";

@@ -1,8 +1,8 @@
 import { parse } from "yaml";
-import { secretTrustedCAs } from "../../../operator/certificates/secret-data.ts";
-import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import { createSourceCA, issueFrom, tlsSecretData } from "../../support/tls/source-certificates.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { secretTrustedCAs } from "#/operator/certificates/secret-data.ts";
+import { peerRequest } from "#/operator/etcd/peer-request.ts";
+import { createSourceCA, issueFrom, tlsSecretData } from "#/test/support/tls/source-certificates.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { runCommands } from "./follow-runbook.ts";
 import { manualBlock } from "./move-in-manual.ts";
 import type { Scenario } from "./scenario.ts";

@@ -1,6 +1,6 @@
-import type { EtcdBackupStatus } from "../../../operator/types/backup/etcd-backup.ts";
-import type { EtcdRestoreStatus } from "../../../operator/types/restore/etcd-restore.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { EtcdBackupStatus } from "#/operator/types/backup/etcd-backup.ts";
+import type { EtcdRestoreStatus } from "#/operator/types/restore/etcd-restore.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { TestCase } from "./test-case.ts";
 
 const DEFAULT_TIMEOUT_MS = 240_000;

@@ -8,8 +8,8 @@ import {
   startWorkers,
   WORKERS,
   type Worker,
-} from "../../../tools/kubernetes/cluster.ts";
-import { manualPages } from "../../support/docs/manual.ts";
+} from "#/tools/kubernetes/cluster.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
 import type { ClusterUnderTest } from "./cluster-under-test.ts";
 import { ExampleClients } from "./example-clients.ts";
 import type { OperatorDeployment } from "./operator-deployment.ts";

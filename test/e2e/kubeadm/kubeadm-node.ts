@@ -3,18 +3,12 @@ import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { stringify } from "yaml";
-import { kubeadmBinary, kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import {
-  addImage,
-  bootKubeadmHost,
-  inMachine,
-  rootCommandImage,
-  type Worker,
-} from "../../../tools/kubernetes/cluster.ts";
-import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { ClientTls } from "../../support/clients/etcd-client.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { kubeadmBinary, kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import { addImage, bootKubeadmHost, inMachine, rootCommandImage, type Worker } from "#/tools/kubernetes/cluster.ts";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { ClientTls } from "#/test/support/clients/etcd-client.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const TIMEOUT_MS = 900_000;
 const COMPONENTS = ["kube-apiserver", "kube-controller-manager", "kube-scheduler"];

@@ -1,7 +1,7 @@
-import { KVORUM_VERSION } from "../../../server/lib/base/versions.ts";
-import { buildImageForKubeadm, rootCommandImage } from "../../../tools/kubernetes/cluster.ts";
-import { kubeadmTag, type Mode } from "../../../tools/release/kubeadm-image.ts";
-import { pageCommands } from "../../support/docs/page-commands.ts";
+import { KVORUM_VERSION } from "#/server/lib/base/versions.ts";
+import { buildImageForKubeadm, rootCommandImage } from "#/tools/kubernetes/cluster.ts";
+import { kubeadmTag, type Mode } from "#/tools/release/kubeadm-image.ts";
+import { pageCommands } from "#/test/support/docs/page-commands.ts";
 import { clusterImages, type ClusterImages } from "./kubeadm-node.ts";
 
 const PAGE = "docs/server/replace-etcd.md";

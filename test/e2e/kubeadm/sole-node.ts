@@ -1,10 +1,10 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { WORKERS } from "../../../tools/kubernetes/cluster.ts";
-import { earlyEtcd35 } from "../../../tools/programs/etcd-binaries.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { WORKERS } from "#/tools/kubernetes/cluster.ts";
+import { earlyEtcd35 } from "#/tools/programs/etcd-binaries.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { KubeadmNode, MANIFEST, PREFLIGHT, RESTART } from "./kubeadm-node.ts";
 import { COMMANDS, trialImages } from "./kubeadm-trial.ts";
 

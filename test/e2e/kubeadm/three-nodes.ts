@@ -1,8 +1,8 @@
-import { WORKERS } from "../../../tools/kubernetes/cluster.ts";
-import { ETCD, releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
-import { SteadyWriter } from "../../support/clients/steady-writer.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { WORKERS } from "#/tools/kubernetes/cluster.ts";
+import { ETCD, releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { SteadyWriter } from "#/test/support/clients/steady-writer.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { API_VERSION, KubeadmNode, MANIFEST, PREFLIGHT, RESTART } from "./kubeadm-node.ts";
 import { COMMANDS, trialImages, type TrialImages } from "./kubeadm-trial.ts";
 

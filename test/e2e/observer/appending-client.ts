@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Client } from "../../../server/client/client.ts";
-import { AwakeClock } from "../../support/time/awake-clock.ts";
+import type { Client } from "#/server/client/client.ts";
+import { AwakeClock } from "#/test/support/time/awake-clock.ts";
 import { longestGap } from "./longest-gap.ts";
 import type { AcknowledgedWrite, StoredKey } from "./no-write-lost.ts";
 

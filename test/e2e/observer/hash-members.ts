@@ -1,5 +1,5 @@
-import type { Client } from "../../../server/client/client.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { Client } from "#/server/client/client.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { MemberHash } from "./equal-data.ts";
 
 const HASH_TIMEOUT_MS = 30_000;

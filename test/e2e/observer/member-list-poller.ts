@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { hexId } from "../../../operator/types/hex-id.ts";
-import type { Client } from "../../../server/client/client.ts";
+import { hexId } from "#/operator/types/hex-id.ts";
+import type { Client } from "#/server/client/client.ts";
 import type { ListedMember } from "./observation.ts";
 
 /**

@@ -1,6 +1,6 @@
-import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
-import { hexId } from "../../../operator/types/hex-id.ts";
-import type { Client } from "../../../server/client/client.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { hexId } from "#/operator/types/hex-id.ts";
+import type { Client } from "#/server/client/client.ts";
 import type { EtcdClients } from "../harness/etcd-clients.ts";
 import { isReady, type Pod } from "../harness/kube-objects.ts";
 import type { NamespaceObjects } from "../harness/namespace-objects.ts";

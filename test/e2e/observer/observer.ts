@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Client } from "../../../server/client/client.ts";
-import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { Client } from "#/server/client/client.ts";
+import type { ClientTls } from "#/server/client/client-tls.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { applicationTls } from "../harness/client-certificate.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";
 import type { NamespaceObjects } from "../harness/namespace-objects.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Client } from "../../../server/client/client.ts";
+import type { Client } from "#/server/client/client.ts";
 import { APPEND_PREFIX } from "./appending-client.ts";
 
 const RECONNECT_PAUSE_MS = 200;

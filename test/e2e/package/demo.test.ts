@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { packKvorum, installInNewProject, runInShell } from "../../support/members/installed-kvorum.ts";
+import { packKvorum, installInNewProject, runInShell } from "#/test/support/members/installed-kvorum.ts";
 
 const MAX_STORY_LINES = 115;
 

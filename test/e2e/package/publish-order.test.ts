@@ -2,9 +2,9 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { standInPrograms } from "../../support/processes/stand-in-programs.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
 
 /** Runs the script with a cosign that cannot sign in one repository, and returns the tags that it pushed. */
 function publish(unsignable: string): { readonly status: number | null; readonly tags: readonly string[] } {

@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { COSIGN_VERSION } from "../../../tools/programs/cosign-binary.ts";
-import { standInPrograms } from "../../support/processes/stand-in-programs.ts";
+import { COSIGN_VERSION } from "#/tools/programs/cosign-binary.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
 
 const { jobs } = parse(readFileSync(".github/workflows/release.yaml", "utf8"));
 

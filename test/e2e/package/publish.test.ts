@@ -3,22 +3,22 @@ import { appendFileSync, cpSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { KVORUM_VERSION } from "../../../server/lib/base/versions.ts";
-import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import { down, kubeconfigPath, kubectlPath, up } from "../../../tools/kubernetes/cluster.ts";
-import { machinePid } from "../../../tools/kubernetes/machine.ts";
-import { requireDebianProgram } from "../../../tools/kubernetes/packages.ts";
-import { cosignBinary } from "../../../tools/programs/cosign-binary.ts";
-import { hostArchitecture } from "../../../tools/release/architecture.ts";
-import { kubeadmTag } from "../../../tools/release/kubeadm-image.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { manualPages } from "../../support/docs/manual.ts";
-import { forAll } from "../../support/harness/lifetime.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { userEnvironment } from "../../support/members/installed-kvorum.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
-import { inNetworkOf, ONLY_LOOPBACK, startRegistry } from "../../support/network/loopback-registry.ts";
-import { TestCA } from "../../support/tls/certificates.ts";
+import { KVORUM_VERSION } from "#/server/lib/base/versions.ts";
+import { kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import { down, kubeconfigPath, kubectlPath, up } from "#/tools/kubernetes/cluster.ts";
+import { machinePid } from "#/tools/kubernetes/machine.ts";
+import { requireDebianProgram } from "#/tools/kubernetes/packages.ts";
+import { cosignBinary } from "#/tools/programs/cosign-binary.ts";
+import { hostArchitecture } from "#/tools/release/architecture.ts";
+import { kubeadmTag } from "#/tools/release/kubeadm-image.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
+import { forAll } from "#/test/support/harness/lifetime.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { userEnvironment } from "#/test/support/members/installed-kvorum.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { inNetworkOf, ONLY_LOOPBACK, startRegistry } from "#/test/support/network/loopback-registry.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 /**
  * These tests build a release, publish it with the workflow's script, and follow the manual with nothing but its files.

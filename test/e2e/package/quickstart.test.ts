@@ -1,10 +1,10 @@
 import { readdirSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { packKvorum, runInShell, userEnvironment } from "../../support/members/installed-kvorum.ts";
-import { manualPages } from "../../support/docs/manual.ts";
-import { standInPrograms } from "../../support/processes/stand-in-programs.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { packKvorum, runInShell, userEnvironment } from "#/test/support/members/installed-kvorum.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const END_OF_BLOCK = "--- end of a block ---";
 

@@ -3,7 +3,7 @@ import { etcdutlHashes } from "../harness/etcdutl.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { hashMembers } from "../observer/hash-members.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const SECRETS = ["x-kvorum-authority", "x-connection"];
 const DELETION_TIMEOUT_MS = 180_000;

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { kubectl, startClusterProgram, stopClusterProgram } from "../../../tools/kubernetes/cluster.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { kubectl, startClusterProgram, stopClusterProgram } from "#/tools/kubernetes/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Pod } from "../harness/kube-objects.ts";
 import type { Scenario } from "../harness/scenario.ts";
 

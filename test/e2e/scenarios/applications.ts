@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { parse, parseAllDocuments } from "yaml";
-import { readChartExample } from "../../../tools/demo/manifests.ts";
-import { etcdctlBinary, NEWER_ETCD } from "../../../tools/programs/etcd-binaries.ts";
-import { goBinary } from "../../../tools/programs/go-binaries.ts";
-import { loadProgram } from "../../../tools/kubernetes/cluster.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { readChartExample } from "#/tools/demo/manifests.ts";
+import { etcdctlBinary, NEWER_ETCD } from "#/tools/programs/etcd-binaries.ts";
+import { goBinary } from "#/tools/programs/go-binaries.ts";
+import { loadProgram } from "#/tools/kubernetes/cluster.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 

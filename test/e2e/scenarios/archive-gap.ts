@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { DeleteObjectCommand, ListObjectsV2Command } from "@aws-sdk/client-s3";
-import { parseSegmentKey } from "../../../operator/backup/archive/segment-name.ts";
-import { nodeName } from "../../../tools/kubernetes/layout.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { parseSegmentKey } from "#/operator/backup/archive/segment-name.ts";
+import { nodeName } from "#/tools/kubernetes/layout.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { resumeArchiver, stopArchiver, waitForSchedule, waitUntilArchiving } from "../harness/archiver.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { EtcdClients } from "../harness/etcd-clients.ts";

@@ -1,5 +1,5 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { resumeArchiver, stopArchiver, waitForSchedule, waitUntilArchiving } from "../harness/archiver.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -1,9 +1,9 @@
 import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Client } from "../../../server/client/client.ts";
-import { KVORUM_IMAGE } from "../../../tools/kubernetes/image.ts";
-import { TestCA } from "../../support/tls/certificates.ts";
+import { Client } from "#/server/client/client.ts";
+import { KVORUM_IMAGE } from "#/tools/kubernetes/image.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** Returns one of the chart's examples, adapted to the cluster `x` and the image under test. */

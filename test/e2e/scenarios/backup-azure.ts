@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { EtcdBackupStatus } from "../../../operator/types/backup/etcd-backup.ts";
-import { addresses } from "../../../tools/kubernetes/layout.ts";
-import { AZURE_ACCOUNT, AZURE_CONTAINER, AZURE_KEY, startAzurite } from "../../support/backup/azurite.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { EtcdBackupStatus } from "#/operator/types/backup/etcd-backup.ts";
+import { addresses } from "#/tools/kubernetes/layout.ts";
+import { AZURE_ACCOUNT, AZURE_CONTAINER, AZURE_KEY, startAzurite } from "#/test/support/backup/azurite.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 import { backUpAndRestoreIn } from "./backup.ts";

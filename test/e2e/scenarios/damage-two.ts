@@ -1,4 +1,4 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { CheckingClients, WATCHERS } from "../harness/checking-clients.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { damageValues } from "../harness/damaged-value.ts";

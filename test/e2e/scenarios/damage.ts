@@ -1,4 +1,4 @@
-import type { MemberStatus } from "../../../operator/types/cluster/etcd-cluster-status.ts";
+import type { MemberStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { damageUnreadValue, UNREAD_KEY, writeUnreadValue } from "../harness/damaged-value.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";

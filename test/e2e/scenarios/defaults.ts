@@ -1,7 +1,7 @@
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { createReadmeCluster } from "../harness/readme-cluster.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
 import { startApiServerOn } from "../harness/start-api-server-on.ts";

@@ -1,4 +1,4 @@
-import { drain, kubectl } from "../../../tools/kubernetes/cluster.ts";
+import { drain, kubectl } from "#/tools/kubernetes/cluster.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { FIRST_WORKERS } from "../harness/workers.ts";
 

@@ -1,9 +1,9 @@
-import { findCondition } from "../../../operator/types/condition.ts";
-import { certificateSecretName } from "../../../operator/types/names.ts";
-import { Client } from "../../../server/client/client.ts";
-import { AlarmRequest_AlarmAction, AlarmType } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { certificateSecretName } from "#/operator/types/names.ts";
+import { Client } from "#/server/client/client.ts";
+import { AlarmRequest_AlarmAction, AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { withCutLink } from "../harness/standby/site-link.ts";
 import { TwoSites } from "../harness/standby/two-sites.ts";

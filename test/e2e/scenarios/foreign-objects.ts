@@ -1,5 +1,5 @@
 import { findCondition } from "../harness/cluster-under-test.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const IDENTITY_OUTPUT =

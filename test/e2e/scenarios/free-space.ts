@@ -1,4 +1,4 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";

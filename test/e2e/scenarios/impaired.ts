@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { waitForReason } from "../harness/follow-runbook.ts";
 import { cutLinks } from "../harness/pod-links.ts";

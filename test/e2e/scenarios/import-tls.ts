@@ -1,7 +1,7 @@
 import { mkdtempDisposableSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { TestCA } from "../../support/tls/certificates.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { TLS_PORT } from "../harness/source-chart.ts";

@@ -1,6 +1,6 @@
-import { secretCertificate, secretTrustedCAs } from "../../../operator/certificates/secret-data.ts";
-import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { secretCertificate, secretTrustedCAs } from "#/operator/certificates/secret-data.ts";
+import { peerRequest } from "#/operator/etcd/peer-request.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { withCertManager } from "../harness/cert-manager.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

@@ -1,4 +1,4 @@
-import type { FailpointName } from "../../../operator/config/failpoints.ts";
+import type { FailpointName } from "#/operator/config/failpoints.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

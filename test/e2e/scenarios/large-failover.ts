@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { TwoSites } from "../harness/standby/two-sites.ts";
 

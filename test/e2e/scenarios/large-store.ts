@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { EtcdClusterSpecInput } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
-import type { MemberProgress } from "../../../operator/types/cluster/member-progress.ts";
-import { drain, kubectl } from "../../../tools/kubernetes/cluster.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import type { MemberProgress } from "#/operator/types/cluster/member-progress.ts";
+import { drain, kubectl } from "#/tools/kubernetes/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Pod } from "../harness/kube-objects.ts";
 import { fillStore, overwriteDuring, VALUE_BYTES, type Put } from "../harness/large-store-clients.ts";

@@ -1,4 +1,4 @@
-import { deleteWorker, powerOff, startWorkers, WORKERS } from "../../../tools/kubernetes/cluster.ts";
+import { deleteWorker, powerOff, startWorkers, WORKERS } from "#/tools/kubernetes/cluster.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import { checkPluginSucceeds } from "../harness/run-plugin.ts";

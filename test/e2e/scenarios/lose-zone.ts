@@ -1,4 +1,4 @@
-import { powerOff, startWorkers, WORKERS } from "../../../tools/kubernetes/cluster.ts";
+import { powerOff, startWorkers, WORKERS } from "#/tools/kubernetes/cluster.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import {

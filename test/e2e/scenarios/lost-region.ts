@@ -1,5 +1,5 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
-import { manualPages } from "../../support/docs/manual.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
 import { checkPluginSucceeds, etcdctlAsRoot, runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 

@@ -1,5 +1,5 @@
-import { Client } from "../../../server/client/client.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Client } from "#/server/client/client.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { RENEWAL_LIMIT_MS } from "../harness/volume-renewal.ts";

@@ -1,6 +1,6 @@
-import type { EtcdRestore } from "../../../operator/types/restore/etcd-restore.ts";
-import { finalBackupName } from "../../../operator/types/names.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { EtcdRestore } from "#/operator/types/restore/etcd-restore.ts";
+import { finalBackupName } from "#/operator/types/names.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { powerOff, startWorkers } from "../../../tools/kubernetes/cluster.ts";
+import { powerOff, startWorkers } from "#/tools/kubernetes/cluster.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import {
   createLoadedCluster,

@@ -1,5 +1,5 @@
-import { kubectl, powerOff, startWorkers } from "../../../tools/kubernetes/cluster.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { kubectl, powerOff, startWorkers } from "#/tools/kubernetes/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { runPlugin } from "../harness/run-plugin.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import {

@@ -1,4 +1,4 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { takeSnapshots } from "../harness/etcdutl.ts";
 import { checkNewIncarnation } from "../harness/check-new-incarnation.ts";

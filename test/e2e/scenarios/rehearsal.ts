@@ -1,6 +1,6 @@
 import { PutObjectCommand } from "@aws-sdk/client-s3";
 import { generateIdentity } from "age-encryption";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { s3Client } from "../harness/s3-server.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -1,5 +1,5 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import { DowngradeRequest_DowngradeAction as Action } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { must } from "#/server/lib/base/assert.ts";
+import { DowngradeRequest_DowngradeAction as Action } from "#/server/lib/proto/gen/rpc_pb.js";
 import type { Scenario } from "../harness/scenario.ts";
 
 /** A rolling upgrade from one etcd release to the next, followed by a downgrade. */

@@ -1,4 +1,4 @@
-import { deleteWorker, drain, startWorkers, WORKERS } from "../../../tools/kubernetes/cluster.ts";
+import { deleteWorker, drain, startWorkers, WORKERS } from "#/tools/kubernetes/cluster.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import {
   createLoadedCluster,

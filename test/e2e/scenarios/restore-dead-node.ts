@@ -1,5 +1,5 @@
-import { powerOff, startWorkers } from "../../../tools/kubernetes/cluster.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { powerOff, startWorkers } from "#/tools/kubernetes/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { waitForVerifiedBackup } from "../harness/wait-for-phase.ts";

@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
-import { must } from "../../../server/lib/base/assert.ts";
-import { loadImage } from "../../../tools/kubernetes/cluster.ts";
-import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
-import { BEFORE_FORMAT_4 } from "../../integration/promises/releases.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { loadImage } from "#/tools/kubernetes/cluster.ts";
+import { ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
+import { BEFORE_FORMAT_4 } from "#/test/integration/promises/releases.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

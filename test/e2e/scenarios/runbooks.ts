@@ -1,7 +1,7 @@
-import { RUNBOOKS } from "../../../operator/types/cluster/runbook.ts";
-import { hexId } from "../../../operator/types/hex-id.ts";
-import { Client } from "../../../server/client/client.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { RUNBOOKS } from "#/operator/types/cluster/runbook.ts";
+import { hexId } from "#/operator/types/hex-id.ts";
+import { Client } from "#/server/client/client.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { followRunbook, waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -1,4 +1,4 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 
 const WRITES_PER_SECOND = 200;

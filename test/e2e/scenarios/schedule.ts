@@ -1,5 +1,5 @@
-import type { EtcdBackupSchedule } from "../../../operator/types/backup/etcd-backup-schedule.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { EtcdBackupSchedule } from "#/operator/types/backup/etcd-backup-schedule.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { waitForCompletedRestore } from "../harness/wait-for-phase.ts";
 import type { TestCase } from "../harness/test-case.ts";

@@ -1,4 +1,4 @@
-import { PROVIDED_SECRETS, providedTlsSecret, createCompanyCA } from "../../support/operator/provided-secrets.ts";
+import { PROVIDED_SECRETS, providedTlsSecret, createCompanyCA } from "#/test/support/operator/provided-secrets.ts";
 import { waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { waitForReason } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -1,5 +1,5 @@
-import { kubectlWithInput } from "../../../tools/kubernetes/cluster.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { kubectlWithInput } from "#/tools/kubernetes/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

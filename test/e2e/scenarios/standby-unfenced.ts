@@ -1,4 +1,4 @@
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { withCutLink } from "../harness/standby/site-link.ts";
 import { TwoSites } from "../harness/standby/two-sites.ts";

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { withCutLink } from "../harness/standby/site-link.ts";
 import { switchUnderApiServer } from "../harness/standby/switch-under-api-server.ts";

@@ -1,5 +1,10 @@
-import { needsOperator, SAVE_FROM_POD, SYMPTOMS, unprovokedSymptoms } from "../../support/docs/troubleshooting-page.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import {
+  needsOperator,
+  SAVE_FROM_POD,
+  SYMPTOMS,
+  unprovokedSymptoms,
+} from "#/test/support/docs/troubleshooting-page.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { runCommands } from "../harness/follow-runbook.ts";
 import { put, withClient } from "../harness/large-writes.ts";
 import type { Scenario } from "../harness/scenario.ts";

@@ -1,5 +1,5 @@
-import { tlsSecretData } from "../../support/tls/source-certificates.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { tlsSecretData } from "#/test/support/tls/source-certificates.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { Application, fetchStatus, memberNames, WAIT_OPTIONS } from "../harness/takeover.ts";
 import { SOURCE_NAMES, applySecret, startSource, requestTakeover } from "../harness/tls-takeover.ts";

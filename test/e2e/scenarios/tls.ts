@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { peerRequest } from "../../../operator/etcd/peer-request.ts";
-import type { TlsMode } from "../../../operator/types/cluster-spec/tls-schema.ts";
-import { Client } from "../../../server/client/client.ts";
-import type { ClientTls } from "../../../server/client/client-tls.ts";
+import { peerRequest } from "#/operator/etcd/peer-request.ts";
+import type { TlsMode } from "#/operator/types/cluster-spec/tls-schema.ts";
+import { Client } from "#/server/client/client.ts";
+import type { ClientTls } from "#/server/client/client-tls.ts";
 import { waitForVerifiedBackup } from "../harness/wait-for-phase.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";

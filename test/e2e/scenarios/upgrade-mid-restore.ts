@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import { certificateSecretName } from "../../../operator/types/names.ts";
-import { Client } from "../../../server/client/client.ts";
-import { loadImage } from "../../../tools/kubernetes/cluster.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
-import { LAST_RELEASE } from "../../integration/promises/releases.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { certificateSecretName } from "#/operator/types/names.ts";
+import { Client } from "#/server/client/client.ts";
+import { loadImage } from "#/tools/kubernetes/cluster.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import { stopPod } from "../harness/stop-pod.ts";
 import { waitForCompletedRestore, waitForVerifiedBackup } from "../harness/wait-for-phase.ts";

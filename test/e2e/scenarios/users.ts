@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../../../server/client/client.ts";
-import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Client } from "#/server/client/client.ts";
+import type { ClientTls } from "#/server/client/client-tls.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition, type ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { EtcdBackup } from "../../../operator/types/backup/etcd-backup.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { EtcdBackup } from "#/operator/types/backup/etcd-backup.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { findCondition } from "../harness/cluster-under-test.ts";
 import { followRunbook } from "../harness/follow-runbook.ts";
 import type { Scenario } from "../harness/scenario.ts";

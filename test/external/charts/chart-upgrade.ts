@@ -2,11 +2,11 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { LAST_RELEASE } from "../../integration/promises/releases.ts";
-import { BareApiServer, type KubectlResult } from "../../support/kubernetes/bare-api-server.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
+import { BareApiServer, type KubectlResult } from "#/test/support/kubernetes/bare-api-server.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { CHART, helm, NAMESPACE } from "./helm.ts";
 
 /**

@@ -2,19 +2,19 @@ import { spawnSync } from "node:child_process";
 import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fetchPrebuiltBinaries } from "../../../tools/programs/go-binaries.ts";
+import { fetchPrebuiltBinaries } from "#/tools/programs/go-binaries.ts";
 import {
   KUBERNETES_MINOR,
   KUBERNETES_MINORS,
   kubernetesModule,
   NEWEST_KUBERNETES_MINOR,
-} from "../../../tools/kubernetes/binaries.ts";
-import { runningStore } from "../../../tools/kubernetes/running-store.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { formatCounts, readReport } from "../../../tools/verify/step-report.ts";
-import { OLDEST_KUBERNETES } from "../../support/kubernetes/oldest-kubernetes.ts";
-import { suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
+} from "#/tools/kubernetes/binaries.ts";
+import { runningStore } from "#/tools/kubernetes/running-store.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { formatCounts, readReport } from "#/tools/verify/step-report.ts";
+import { OLDEST_KUBERNETES } from "#/test/support/kubernetes/oldest-kubernetes.ts";
+import { suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 
 const values = suiteCommand(
   "every-kubernetes",

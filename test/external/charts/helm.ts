@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";
-import { KUBERNETES_MINOR, kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { KubectlResult } from "../../support/kubernetes/bare-api-server.ts";
+import { KUBERNETES_MINOR, kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { KubectlResult } from "#/test/support/kubernetes/bare-api-server.ts";
 
 export const CHART = join(repositoryRoot, "charts/kvorum");
 export const NAMESPACE = "kvorum-system";

@@ -1,7 +1,7 @@
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { KubectlResult } from "../../support/kubernetes/bare-api-server.ts";
+import type { KubectlResult } from "#/test/support/kubernetes/bare-api-server.ts";
 import { CHART, template } from "./helm.ts";
 
 /** Renders the chart under another version, as Flux does. */

@@ -1,6 +1,6 @@
-import { OPTION_GROUPS } from "../../../server/process/config/flags/options.ts";
-import type { BareApiServer } from "../../support/kubernetes/bare-api-server.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import { OPTION_GROUPS } from "#/server/process/config/flags/options.ts";
+import type { BareApiServer } from "#/test/support/kubernetes/bare-api-server.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { cluster } from "./manifests.ts";
 
 const FLAG_NAMES = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];

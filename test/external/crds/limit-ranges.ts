@@ -1,7 +1,7 @@
-import { effectiveSettings } from "../../../operator/types/cluster/effective-settings.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import type { BareApiServer } from "../../support/kubernetes/bare-api-server.ts";
-import { etcdCluster } from "../../support/operator/operator-objects.ts";
+import { effectiveSettings } from "#/operator/types/cluster/effective-settings.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { BareApiServer } from "#/test/support/kubernetes/bare-api-server.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const MAX = { cpu: "8", memory: "32Gi" };
 const container = (rule: object) => ({ type: "Container", ...rule });

@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { decodePolicy } from "../../../server/process/config/sources/decode-policy.ts";
-import { isObject } from "../../support/fake-kube/json-object.ts";
-import { manualPages } from "../../support/docs/manual.ts";
+import { decodePolicy } from "#/server/process/config/sources/decode-policy.ts";
+import { isObject } from "#/test/support/fake-kube/json-object.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
 import { template } from "../charts/helm.ts";
 import { backup, bucket, cluster, restore, schedule, user } from "./manifests.ts";
 

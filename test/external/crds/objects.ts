@@ -1,20 +1,20 @@
-import { backupJob } from "../../../operator/resources/backup/backup-job.ts";
-import { clientService } from "../../../operator/resources/network/client-service.ts";
-import { connectionConfig } from "../../../operator/resources/network/connection-config.ts";
-import { headlessService } from "../../../operator/resources/network/headless-service.ts";
-import { networkPolicy } from "../../../operator/resources/network/network-policy.ts";
-import { podDisruptionBudget } from "../../../operator/resources/workload/pod-disruption-budget.ts";
-import { memberClaim } from "../../../operator/resources/storage/member-claim.ts";
-import { podTemplate } from "../../../operator/resources/pod/pod-template.ts";
-import { restoreJob, type RestoreSource } from "../../../operator/resources/restore/restore-job.ts";
-import type { PodTemplate } from "../../../operator/resources/kubernetes-objects.ts";
-import { finalBackup, scheduledBackup } from "../../../operator/resources/backup/requested-backup.ts";
-import { restoredCluster } from "../../../operator/resources/restore/restored-cluster.ts";
-import { serviceAccount } from "../../../operator/resources/workload/service-account.ts";
-import { statefulSet } from "../../../operator/resources/workload/stateful-set.ts";
-import type { EtcdClusterSpecInput } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { FIELD_MANAGER } from "../../../operator/types/names.ts";
-import type { KubectlResult, BareApiServer } from "../../support/kubernetes/bare-api-server.ts";
+import { backupJob } from "#/operator/resources/backup/backup-job.ts";
+import { clientService } from "#/operator/resources/network/client-service.ts";
+import { connectionConfig } from "#/operator/resources/network/connection-config.ts";
+import { headlessService } from "#/operator/resources/network/headless-service.ts";
+import { networkPolicy } from "#/operator/resources/network/network-policy.ts";
+import { podDisruptionBudget } from "#/operator/resources/workload/pod-disruption-budget.ts";
+import { memberClaim } from "#/operator/resources/storage/member-claim.ts";
+import { podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import { restoreJob, type RestoreSource } from "#/operator/resources/restore/restore-job.ts";
+import type { PodTemplate } from "#/operator/resources/kubernetes-objects.ts";
+import { finalBackup, scheduledBackup } from "#/operator/resources/backup/requested-backup.ts";
+import { restoredCluster } from "#/operator/resources/restore/restored-cluster.ts";
+import { serviceAccount } from "#/operator/resources/workload/service-account.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { FIELD_MANAGER } from "#/operator/types/names.ts";
+import type { KubectlResult, BareApiServer } from "#/test/support/kubernetes/bare-api-server.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -23,10 +23,10 @@ import {
   etcdCluster,
   etcdRestore,
   VOLUME,
-} from "../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../support/operator/operator-platform.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { inheritedFrom, withInheritedMetadata } from "../../../operator/resources/inherited-metadata.ts";
+} from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { inheritedFrom, withInheritedMetadata } from "#/operator/resources/inherited-metadata.ts";
 import { PLATFORM_SETTINGS } from "./platform.ts";
 
 const FULL_SPEC: EtcdClusterSpecInput = {

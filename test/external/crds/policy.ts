@@ -1,6 +1,6 @@
-import { MAX_AUDIT_RULES, MAX_LIMIT_ENTRIES, QUOTA_NAMES, RATE_NAMES } from "../../../server/state/policy/policy.ts";
-import type { BareApiServer } from "../../support/kubernetes/bare-api-server.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
+import { MAX_AUDIT_RULES, MAX_LIMIT_ENTRIES, QUOTA_NAMES, RATE_NAMES } from "#/server/state/policy/policy.ts";
+import type { BareApiServer } from "#/test/support/kubernetes/bare-api-server.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { row, type InvalidRow } from "./invalid.ts";
 import { cluster, restore, type Manifest } from "./manifests.ts";
 

@@ -4,16 +4,16 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test, vi } from "vitest";
-import { KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { layoutOf, CURRENT_LAYOUT } from "../../integration/promises/data-layout.ts";
-import { readContents, writeSample } from "../../integration/promises/sample-data.ts";
-import { forAll } from "../../support/harness/lifetime.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startAll, type Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { emulatedArm64 } from "../../support/members/emulated-arm64.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { createCluster } from "../../support/members/start-members.ts";
+import { KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { layoutOf, CURRENT_LAYOUT } from "#/test/integration/promises/data-layout.ts";
+import { readContents, writeSample } from "#/test/integration/promises/sample-data.ts";
+import { forAll } from "#/test/support/harness/lifetime.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startAll, type Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { emulatedArm64 } from "#/test/support/members/emulated-arm64.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
 
 /** These tests run an arm64 member under emulation, on an x64 machine. Run them with `npm run verify -- arm64`. */
 vi.setConfig({ hookTimeout: 900_000, testTimeout: 1_800_000 });

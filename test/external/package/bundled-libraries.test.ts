@@ -2,25 +2,25 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { generateIdentity } from "age-encryption";
 import { expect, onTestFinished, test } from "vitest";
-import { SpanCollector } from "../../support/metrics/span-collector.ts";
-import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "../../support/backup/azurite.ts";
-import { BareApiServer } from "../../support/kubernetes/bare-api-server.ts";
-import { TestCA } from "../../support/tls/certificates.ts";
-import { startEntra, TENANT } from "../../support/backup/fake-entra.ts";
-import { fakeS3 } from "../../support/backup/fake-s3.ts";
-import { fakeSts } from "../../support/backup/fake-sts.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
+import { SpanCollector } from "#/test/support/metrics/span-collector.ts";
+import { AZURE_ACCOUNT, AZURE_KEY, startAzurite } from "#/test/support/backup/azurite.ts";
+import { BareApiServer } from "#/test/support/kubernetes/bare-api-server.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { startEntra, TENANT } from "#/test/support/backup/fake-entra.ts";
+import { fakeS3 } from "#/test/support/backup/fake-s3.ts";
+import { fakeSts } from "#/test/support/backup/fake-sts.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 import {
   installInNewProject,
   packKvorum,
   runInShell,
   userEnvironment,
-} from "../../support/members/installed-kvorum.ts";
-import { forAll } from "../../support/harness/lifetime.ts";
-import { S3Gateway } from "../../support/backup/s3-gateway.ts";
-import { snapshotMember } from "../../support/backup/snapshot-member.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { startProcess } from "../../support/processes/start-process.ts";
+} from "#/test/support/members/installed-kvorum.ts";
+import { forAll } from "#/test/support/harness/lifetime.ts";
+import { S3Gateway } from "#/test/support/backup/s3-gateway.ts";
+import { snapshotMember } from "#/test/support/backup/snapshot-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startProcess } from "#/test/support/processes/start-process.ts";
 
 // These tests run each library that loads on demand from an installed package, where no checkout's node_modules can
 // supply what the bundler missed.

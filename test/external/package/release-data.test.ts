@@ -1,11 +1,11 @@
 import { beforeAll, test } from "vitest";
-import { must } from "../../../server/lib/base/assert.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { earlierCommit } from "../../bench/shared/earlier-commit.ts";
-import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
-import { LAST_RELEASE } from "../../integration/promises/releases.ts";
-import { SAMPLE_KINDS } from "../../integration/promises/sample-kinds.ts";
-import { enterTempFolder, storedSamples, storeSample, unpackSample } from "../../integration/promises/sample.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { earlierCommit } from "#/test/bench/shared/earlier-commit.ts";
+import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
+import { SAMPLE_KINDS } from "#/test/integration/promises/sample-kinds.ts";
+import { enterTempFolder, storedSamples, storeSample, unpackSample } from "#/test/integration/promises/sample.ts";
 
 /**
  * The last release writes each kind of data, and the current build opens it. Run `npm run verify -- promises`. With

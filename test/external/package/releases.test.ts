@@ -1,23 +1,23 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { kubernetesBinary } from "../../../tools/kubernetes/binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "../../integration/promises/built-release.ts";
-import { storeNames } from "../../integration/promises/data-layout.ts";
-import { listInterfaces, PROMISED_INTERFACES_PATH } from "../../integration/promises/interfaces.ts";
-import { archive } from "../../integration/promises/kinds/backups.ts";
-import { expectSitesResume, startSwitchedSites } from "../../integration/promises/kinds/sites.ts";
-import { LAST_RELEASE } from "../../integration/promises/releases.ts";
-import { readContents, SAMPLE_FLAGS, writeSample } from "../../integration/promises/sample-data.ts";
-import { SAMPLE_KINDS } from "../../integration/promises/sample-kinds.ts";
-import { enterTempFolder } from "../../integration/promises/sample.ts";
-import { startAll, type Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { makeLeader } from "../../support/members/leadership.ts";
-import { asEtcd36, serverBinary } from "../../support/members/server-binary.ts";
-import { startCluster } from "../../support/members/start-members.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
+import { storeNames } from "#/test/integration/promises/data-layout.ts";
+import { listInterfaces, PROMISED_INTERFACES_PATH } from "#/test/integration/promises/interfaces.ts";
+import { archive } from "#/test/integration/promises/kinds/backups.ts";
+import { expectSitesResume, startSwitchedSites } from "#/test/integration/promises/kinds/sites.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
+import { readContents, SAMPLE_FLAGS, writeSample } from "#/test/integration/promises/sample-data.ts";
+import { SAMPLE_KINDS } from "#/test/integration/promises/sample-kinds.ts";
+import { enterTempFolder } from "#/test/integration/promises/sample.ts";
+import { startAll, type Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { makeLeader } from "#/test/support/members/leadership.ts";
+import { asEtcd36, serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /** These tests run the last release beside the current build. Run them with `npm run verify -- promises`. */
 

@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync } from "node:fs";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { trendOf, type Point } from "../../support/metrics/trend.ts";
-import { mebibytes, processCpuSeconds } from "../../support/processes/process-stats.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { trendOf, type Point } from "#/test/support/metrics/trend.ts";
+import { mebibytes, processCpuSeconds } from "#/test/support/processes/process-stats.ts";
 import { folderUsage } from "./folder-usage.ts";
 import { checkLevelsOff, probeOption, sampleProcess, type ProcessSample } from "./process-sample.ts";
 import { restartCpuSeconds } from "./restart-cost.ts";
 import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 import { BYTES_PER_STEP, PUTS_PER_STEP, WriteChurn, type KeyChoice } from "./write-churn.ts";
-import { withNodeOptions } from "../../support/processes/node-options.ts";
+import { withNodeOptions } from "#/test/support/processes/node-options.ts";
 
 /** A round writes more than a WAL segment and the value files' garbage hold, so it sees a whole cycle of each. */
 const STEPS_PER_ROUND = 12;

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { Client } from "../../../server/client/client.ts";
-import { comparableResponse } from "../../support/clients/comparable-responses.ts";
-import { RandomOperations, type RecordedCall } from "../../support/clients/random-operations.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import type { Cluster } from "../../support/members/cluster.ts";
+import { Client } from "#/server/client/client.ts";
+import { comparableResponse } from "#/test/support/clients/comparable-responses.ts";
+import { RandomOperations, type RecordedCall } from "#/test/support/clients/random-operations.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { Cluster } from "#/test/support/members/cluster.ts";
 
 /** This timeout only guards against a watch that misses its last event. */
 const WATCH_TIMEOUT_MS = 600_000;

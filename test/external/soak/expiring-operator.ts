@@ -1,9 +1,9 @@
-import { OPERATOR_NODE_FLAGS } from "../../../tools/build/launcher.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { etcdCluster } from "../../support/operator/operator-objects.ts";
-import { PROVIDED_SECRETS, providedTlsSecret } from "../../support/operator/provided-secrets.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
-import { SimulatedKubernetes } from "../../integration/operator/operator-idle/simulated-kubernetes.ts";
+import { OPERATOR_NODE_FLAGS } from "#/tools/build/launcher.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PROVIDED_SECRETS, providedTlsSecret } from "#/test/support/operator/provided-secrets.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { SimulatedKubernetes } from "#/test/integration/operator/operator-idle/simulated-kubernetes.ts";
 import { isUnexpired, type ShortLivedCredentials } from "./short-lived-credentials.ts";
 
 const { members, operator } = PROVIDED_SECRETS;

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
-import type { Client } from "../../../server/client/client.ts";
-import { prefixEnd } from "../../../server/client/prefix-end.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
+import type { Client } from "#/server/client/client.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { addUser, APP_USER, withClient, type SecuredCluster } from "./secured-cluster.ts";
 import { PATIENT } from "./soak-part.ts";
 

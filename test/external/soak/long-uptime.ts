@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Client } from "../../../server/client/client.ts";
-import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { contentsOf } from "../../support/clients/comparable-responses.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { TEST_SEED } from "../../support/harness/test-seed.ts";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { Cluster } from "../../support/members/cluster.ts";
-import { agreedLeader } from "../../support/members/leadership.ts";
-import { asEtcd36, serverBinary } from "../../support/members/server-binary.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import type { Client } from "#/server/client/client.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { contentsOf } from "#/test/support/clients/comparable-responses.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { TEST_SEED } from "#/test/support/harness/test-seed.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import { asEtcd36, serverBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { clientOf, EtcdComparison, LAST_KEY, watchedEvents } from "./etcd-comparison.ts";
 import { preloadOption } from "./process-sample.ts";
 import { PATIENT, repeatRounds, type SoakPart } from "./soak-part.ts";
-import { withNodeOptions } from "../../support/processes/node-options.ts";
+import { withNodeOptions } from "#/test/support/processes/node-options.ts";
 
 /** How long before a boundary the clocks resume after their jump. */
 const LEAD_MS = 8000;

@@ -1,11 +1,11 @@
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { OPERATOR_NODE_FLAGS } from "../../../tools/build/launcher.ts";
-import { etcdCluster, PLAIN } from "../../support/operator/operator-objects.ts";
-import { mebibytes } from "../../support/processes/process-stats.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
-import { SimulatedKubernetes } from "../../integration/operator/operator-idle/simulated-kubernetes.ts";
+import { OPERATOR_NODE_FLAGS } from "#/tools/build/launcher.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
+import { mebibytes } from "#/test/support/processes/process-stats.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { SimulatedKubernetes } from "#/test/integration/operator/operator-idle/simulated-kubernetes.ts";
 import { checkLevelsOff, probeOption, sampleProcess, sampleText, type ProcessSample } from "./process-sample.ts";
 import { repeatRounds, type SoakContext, type SoakPart } from "./soak-part.ts";
 

@@ -1,10 +1,10 @@
 import { connect } from "node:net";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
-import type { Verdicts } from "../../support/harness/verdicts.ts";
-import { trendOf } from "../../support/metrics/trend.ts";
-import { openFiles } from "../../support/processes/open-files.ts";
-import { mebibytes, processMemory } from "../../support/processes/process-stats.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { trendOf } from "#/test/support/metrics/trend.ts";
+import { openFiles } from "#/test/support/processes/open-files.ts";
+import { mebibytes, processMemory } from "#/test/support/processes/process-stats.ts";
 
 const MIB = 1024 * 1024;
 /** This timeout only guards against a process that hangs. */

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../../../server/client/client.ts";
-import type { ClientTls } from "../../../server/client/client-tls.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { withCleanups } from "../../support/harness/lifetime.ts";
-import { mebibytes } from "../../support/processes/process-stats.ts";
+import { Client } from "#/server/client/client.ts";
+import type { ClientTls } from "#/server/client/client-tls.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { withCleanups } from "#/test/support/harness/lifetime.ts";
+import { mebibytes } from "#/test/support/processes/process-stats.ts";
 import { checkLevelsOff, sampleProcess, type ProcessSample } from "./process-sample.ts";
 import { RelayedCluster } from "./relayed-cluster.ts";
 import { ShortLivedCredentials } from "./short-lived-credentials.ts";

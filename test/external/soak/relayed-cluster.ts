@@ -1,9 +1,9 @@
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { Cluster } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
-import { TcpProxy } from "../../support/network/tcp-proxy.ts";
-import type { LoggedProcess } from "../../support/processes/logged-process.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { TcpProxy } from "#/test/support/network/tcp-proxy.ts";
+import type { LoggedProcess } from "#/test/support/processes/logged-process.ts";
 import type { ShortLivedCredentials } from "./short-lived-credentials.ts";
 import type { SoakContext } from "./soak-part.ts";
 import { startSourceProgram } from "./source-program.ts";

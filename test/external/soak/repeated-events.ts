@@ -1,8 +1,8 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import { hashAgreement, hashText } from "../../support/clients/hash-agreement.ts";
-import type { Cluster } from "../../support/members/cluster.ts";
-import { agreedLeader } from "../../support/members/leadership.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import type { Cluster } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { addAbsentLearner, addPassingVoter, pauseLeader, reloadFiles, rotateLeader } from "./cluster-events.ts";
 import { repeatConnections, repeatLeases, repeatLogins, repeatSnapshots, repeatWatches } from "./grpc-events.ts";
 import { repeatFailedHandshakes, repeatJsonCalls, repeatScrapes } from "./http-events.ts";

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { cp } from "node:fs/promises";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { processCpuSeconds, statFields } from "../../support/processes/process-stats.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { processCpuSeconds, statFields } from "#/test/support/processes/process-stats.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /**
  * Returns the CPU time that a lone member would need to start after a crash. It starts a copy of the data directory,

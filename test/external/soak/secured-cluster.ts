@@ -1,17 +1,17 @@
 import { readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
-import { Client } from "../../../server/client/client.ts";
-import { prefixEnd } from "../../../server/client/prefix-end.ts";
-import type { UserLogin } from "../../../server/client/login.ts";
-import { Permission_Type } from "../../../server/lib/proto/gen/auth_pb.js";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { PolicyVolume } from "../../support/kubernetes/policy-volume.ts";
-import { Cluster, type ClusterMember } from "../../support/members/cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { TestCA, type CertificateFiles } from "../../support/tls/certificates.ts";
+import { Client } from "#/server/client/client.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import type { UserLogin } from "#/server/client/login.ts";
+import { Permission_Type } from "#/server/lib/proto/gen/auth_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { PolicyVolume } from "#/test/support/kubernetes/policy-volume.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { TestCA, type CertificateFiles } from "#/test/support/tls/certificates.ts";
 import { probeOption } from "./process-sample.ts";
 import { PATIENT, type SoakContext } from "./soak-part.ts";
-import { withNodeOptions } from "../../support/processes/node-options.ts";
+import { withNodeOptions } from "#/test/support/processes/node-options.ts";
 
 const HOSTS = ["127.0.0.1", "localhost"];
 /** Tokens and the Raft log must reach their bounds within the warm-up. A busy machine must not cause elections. */

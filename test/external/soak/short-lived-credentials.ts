@@ -1,8 +1,8 @@
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { issueCertificate } from "../../../server/security/x509/issue-certificate.ts";
-import type { ClientTls } from "../../support/clients/etcd-client.ts";
-import { createCompanyCA, type CompanyCA } from "../../support/operator/provided-secrets.ts";
+import { issueCertificate } from "#/server/security/x509/issue-certificate.ts";
+import type { ClientTls } from "#/test/support/clients/etcd-client.ts";
+import { createCompanyCA, type CompanyCA } from "#/test/support/operator/provided-secrets.ts";
 
 /**
  * The subject of each holder's certificate. The members take a common name for a user, so the archiver is root and the

@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { LoggedProcess } from "../../support/processes/logged-process.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { LoggedProcess } from "#/test/support/processes/logged-process.ts";
 import { probeOption } from "./process-sample.ts";
 import type { SoakContext } from "./soak-part.ts";
 

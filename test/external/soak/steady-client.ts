@@ -1,10 +1,10 @@
-import { Client, RpcError, type ClientOptions } from "../../../server/client/client.ts";
-import { KeptLease } from "../../../server/client/kept-lease.ts";
-import { watchChanges } from "../../../server/client/watch-changes.ts";
-import { Code } from "../../../server/lib/rpc/status.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { Client, RpcError, type ClientOptions } from "#/server/client/client.ts";
+import { KeptLease } from "#/server/client/kept-lease.ts";
+import { watchChanges } from "#/server/client/watch-changes.ts";
+import { Code } from "#/server/lib/rpc/status.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { PATIENT } from "./soak-part.ts";
 
 const LEASE_SECONDS = 60;

@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
-import { must } from "../../../server/lib/base/assert.ts";
-import { equalBytes } from "../../../server/lib/base/bytes.ts";
-import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, type EtcdClient } from "../../support/clients/etcd-client.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { equalBytes } from "#/server/lib/base/bytes.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, type EtcdClient } from "#/test/support/clients/etcd-client.ts";
 import { PATIENT } from "./soak-part.ts";
 
 const PUTS_PER_TXN = 100;

@@ -1,12 +1,12 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { findLatestBackup } from "../../../operator/backup/operations/find-latest-backup.ts";
-import { StoreError } from "../../../operator/backup/store/object-store.ts";
-import { differences, GuardedWriter } from "../../../operator/plugin/undo/undo-prefix.ts";
-import { manifestKey } from "../../../operator/types/backup/backup-layout.ts";
-import { ArchivedCluster } from "../../support/backup/archived-cluster.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
+import { findLatestBackup } from "#/operator/backup/operations/find-latest-backup.ts";
+import { StoreError } from "#/operator/backup/store/object-store.ts";
+import { differences, GuardedWriter } from "#/operator/plugin/undo/undo-prefix.ts";
+import { manifestKey } from "#/operator/types/backup/backup-layout.ts";
+import { ArchivedCluster } from "#/test/support/backup/archived-cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 
 /**
  * Starts a cluster to archive. The archiver writes every change of the cluster to the backup store, in files called

@@ -5,11 +5,11 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { Decrypter, generateIdentity } from "age-encryption";
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { goldenFile } from "../../support/harness/golden.ts";
-import { snapshotMember } from "../../support/backup/snapshot-member.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { nodeOptions } from "../../support/processes/node-options.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { snapshotMember } from "#/test/support/backup/snapshot-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { nodeOptions } from "#/test/support/processes/node-options.ts";
 
 const KEY = "ns/x/uid/b/snapshot.db";
 const COUNTER = pathToFileURL(join(repositoryRoot, "test/support/backup/count-cipher-bytes.mjs")).href;

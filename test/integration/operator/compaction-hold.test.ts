@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { fetchIdentity } from "../../../operator/etcd/identity.ts";
-import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { makeLeader } from "../../support/members/leadership.ts";
-import { PermitSigner } from "../../support/operator/permit-signer.ts";
-import type { Pod } from "../../support/operator/pod.ts";
+import { fetchIdentity } from "#/operator/etcd/identity.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { makeLeader } from "#/test/support/members/leadership.ts";
+import { PermitSigner } from "#/test/support/operator/permit-signer.ts";
+import type { Pod } from "#/test/support/operator/pod.ts";
 import { ACCEPTED, Site } from "../server/member/standby/sites.ts";
 
 const QUOTA_BYTES = 4 * 2 ** 20;

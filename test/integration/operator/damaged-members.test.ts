@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from "vitest";
-import { changeFeed } from "../../../operator/etcd/change-feed.ts";
-import { hexId } from "../../../operator/types/hex-id.ts";
-import { Client } from "../../../server/client/client.ts";
-import type { Cluster } from "../../support/members/cluster.ts";
-import { agreedLeader } from "../../support/members/leadership.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { startCluster } from "../../support/members/start-members.ts";
-import { findText, flipBit } from "../../support/storage/damaged-files.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
+import { changeFeed } from "#/operator/etcd/change-feed.ts";
+import { hexId } from "#/operator/types/hex-id.ts";
+import { Client } from "#/server/client/client.ts";
+import type { Cluster } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { findText, flipBit } from "#/test/support/storage/damaged-files.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const large = (index: number): string => `value ${index}`.padEnd(4000, ".");
 

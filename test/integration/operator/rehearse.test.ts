@@ -1,14 +1,14 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { verifyBackup } from "../../../operator/backup/operations/verify-backup.ts";
-import { fetchedSnapshotPath } from "../../../operator/types/backup/backup-layout.ts";
-import { parseJobResult } from "../../../operator/types/jobs/job-result.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { ArchivedCluster } from "../../support/backup/archived-cluster.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { verifyBackup } from "#/operator/backup/operations/verify-backup.ts";
+import { fetchedSnapshotPath } from "#/operator/types/backup/backup-layout.ts";
+import { parseJobResult } from "#/operator/types/jobs/job-result.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { ArchivedCluster } from "#/test/support/backup/archived-cluster.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("a rehearsal (a test restore) passes for a valid backup, and reports a wrong hash or a member that cannot start", async () => {
   const cluster = await ArchivedCluster.start(serverBinary("kvorum"));

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../server/client/client.ts";
-import { changeFeed } from "../../../operator/etcd/change-feed.ts";
-import { hexId } from "../../../operator/types/hex-id.ts";
-import { bytes } from "../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../support/members/server-binary.ts";
-import { startCluster } from "../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { changeFeed } from "#/operator/etcd/change-feed.ts";
+import { hexId } from "#/operator/types/hex-id.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 test("an archiver's watch on the first member to stop gets the writes that the others still acknowledge", async () => {
   const cluster = await startCluster({ binary: serverBinary("source"), size: 3 });

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { createVolumeSnapshot } from "../../../operator/backup/snapshot/volume-snapshot.ts";
-import { fetchIdentity } from "../../../operator/etcd/identity.ts";
-import { Cluster } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { testJobDependencies } from "../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
-import { ManualOperator } from "../../support/operator/manual-operator.ts";
-import { Pod } from "../../support/operator/pod.ts";
+import { createVolumeSnapshot } from "#/operator/backup/snapshot/volume-snapshot.ts";
+import { fetchIdentity } from "#/operator/etcd/identity.ts";
+import { Cluster } from "#/server/lib/proto/gen/rpc_pb.js";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { Pod } from "#/test/support/operator/pod.ts";
 import { CLUSTER_UID, killAtEnd, podCluster } from "../promises/members.ts";
 
 test("a leader without a quorum reports the write that only its log has, and a backup of its volume keeps it", async () => {

@@ -1,15 +1,15 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import {
   expectDevToWork,
   packKvorum,
   installInNewProject,
   runInShell,
   userEnvironment,
-} from "../../support/members/installed-kvorum.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+} from "#/test/support/members/installed-kvorum.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const TIMEOUT_MS = 900_000;
 /** The git URL of this checkout. npm clones the last commit, so uncommitted changes are not tested. */

@@ -1,15 +1,15 @@
 import { existsSync, globSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { BUNDLED_PACKAGES_FILE } from "../../../tools/build/bundled-packages.ts";
-import { LICENSES_FILE } from "../../../tools/build/third-party-licenses.ts";
-import { NODE_VERSION } from "../../../tools/build/pinned-node.ts";
+import { BUNDLED_PACKAGES_FILE } from "#/tools/build/bundled-packages.ts";
+import { LICENSES_FILE } from "#/tools/build/third-party-licenses.ts";
+import { NODE_VERSION } from "#/tools/build/pinned-node.ts";
 import {
   expectDevToWork,
   packKvorum,
   installInNewProject,
   runInShell,
-} from "../../support/members/installed-kvorum.ts";
+} from "#/test/support/members/installed-kvorum.ts";
 
 const MAX_FILES = 1000;
 const MAX_BYTES = 60e6;

@@ -1,9 +1,9 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cacheFolder } from "../../../tools/cache-folder.ts";
-import { withFileLock } from "../../../tools/kubernetes/file-lock.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { cacheFolder } from "#/tools/cache-folder.ts";
+import { withFileLock } from "#/tools/kubernetes/file-lock.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 export const BUILD_TIMEOUT_MS = 30 * 60_000;
 

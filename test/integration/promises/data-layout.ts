@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { filesEndingWith } from "../../support/storage/damaged-files.ts";
+import { filesEndingWith } from "#/test/support/storage/damaged-files.ts";
 
 /** What a data directory with large values looks like on disk. */
 export interface DataLayout {

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { API, ModuleKind, SymbolFlags } from "typescript/sync";
 import { parse } from "yaml";
-import { isMapping } from "../../../server/lib/base/is-mapping.ts";
+import { isMapping } from "#/server/lib/base/is-mapping.ts";
 
 /** The only npm scripts that the compatibility promise covers. */
 const SCRIPTS = ["build", "test", "demo", "cluster", "bench"];

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { loadConfig } from "../../../server/process/config/load-config.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { forAll } from "../../support/harness/lifetime.ts";
+import { loadConfig } from "#/server/process/config/load-config.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { forAll } from "#/test/support/harness/lifetime.ts";
 import { breakingChanges, listInterfaces, PROMISED_INTERFACES_PATH } from "./interfaces.ts";
 
 /**

@@ -1,11 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { startServer } from "../../support/members/start-members.ts";
-import type { ClusterMember } from "../../support/members/cluster.ts";
-import { ManualOperator } from "../../support/operator/manual-operator.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { Pod, type PodCluster } from "../../support/operator/pod.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { startServer } from "#/test/support/members/start-members.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { Pod, type PodCluster } from "#/test/support/operator/pod.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 export const CLUSTER_UID = "7c0e1a52-93b4-4d6f-8a21-5e9f0c3d7b18";
 

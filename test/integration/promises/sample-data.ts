@@ -1,6 +1,6 @@
 import { toJson } from "@bufbuild/protobuf";
-import { Auth, KV, Lease, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
-import type { EtcdClient } from "../../support/clients/etcd-client.ts";
+import { Auth, KV, Lease, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { EtcdClient } from "#/test/support/clients/etcd-client.ts";
 
 const TIMEOUT_MS = 60_000;
 /** The snapshot count is low enough that the Raft log is compacted while the sample data is written. */

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { brotliCompressSync, brotliDecompressSync, constants } from "node:zlib";
-import { copyOf } from "../../support/members/member-site.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { copyOf } from "#/test/support/members/member-site.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /**
  * One kind of data that a build leaves behind. Both methods use the working directory. `root` is a built source

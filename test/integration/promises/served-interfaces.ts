@@ -4,12 +4,12 @@ import { createServer } from "node:http";
 import { connect, type IncomingHttpHeaders } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { sampleLines } from "../../../operator/types/metrics-text.ts";
-import { freePorts } from "../../support/network/free-ports.ts";
-import { atEnd } from "../../support/harness/lifetime.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { waitUntil } from "../../support/time/wait-until.ts";
-import { startProcess } from "../../support/processes/start-process.ts";
+import { sampleLines } from "#/operator/types/metrics-text.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { startProcess } from "#/test/support/processes/start-process.ts";
 import { bootstrapPod, startBuiltMember } from "./members.ts";
 
 /** Routes that the sources do not spell out as one string. */

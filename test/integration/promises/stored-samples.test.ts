@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import { SAMPLE_KINDS } from "./sample-kinds.ts";
 import { enterTempFolder, storedSamples, unpackSample } from "./sample.ts";
 

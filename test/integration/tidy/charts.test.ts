@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { benchmarkCharts } from "../../../tools/pictures/benchmark-charts.ts";
-import { isDrawingOf } from "../../../tools/pictures/chart-stamp.ts";
-import { repositoryFiles } from "../../support/docs/manual.ts";
+import { benchmarkCharts } from "#/tools/pictures/benchmark-charts.ts";
+import { isDrawingOf } from "#/tools/pictures/chart-stamp.ts";
+import { repositoryFiles } from "#/test/support/docs/manual.ts";
 
 const charts = benchmarkCharts();
 

@@ -1,5 +1,5 @@
 import * as ts from "typescript/ast";
-import { parseSource } from "../../support/harness/parse-source.ts";
+import { parseSource } from "#/test/support/harness/parse-source.ts";
 
 /** Words that the code must not use, each with the usual term. */
 const USUAL_TERMS: readonly (readonly [pattern: string, term: string])[] = [

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { manualPages, repositoryFiles } from "../../support/docs/manual.ts";
+import { manualPages, repositoryFiles } from "#/test/support/docs/manual.ts";
 
 const pages = manualPages();
 const anchors = new Map(pages.map((page) => [page.path, page.anchors]));

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { manualPages, repositoryFiles } from "../../support/docs/manual.ts";
+import { manualPages, repositoryFiles } from "#/test/support/docs/manual.ts";
 
 const READ = /\benv(?:\["|\.)(KVORUM_[A-Z0-9_]+)/g;
 const NAME = /\bKVORUM_[A-Z0-9_]+/g;

@@ -3,8 +3,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { NODE_VERSION } from "../../../tools/build/pinned-node.ts";
-import { PINS } from "../../../tools/pins.ts";
+import { NODE_VERSION } from "#/tools/build/pinned-node.ts";
+import { PINS } from "#/tools/pins.ts";
 
 const files = execFileSync("git", ["ls-files", "-co", "--exclude-standard"], { encoding: "utf8" })
   .split("\n")

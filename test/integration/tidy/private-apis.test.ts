@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { repositoryFiles } from "../../support/docs/manual.ts";
+import { repositoryFiles } from "#/test/support/docs/manual.ts";
 
 const PAGE = "docs/internals/node-and-v8.md";
 /** A property whose name begins with an underscore, and that is read, destructured or set. */

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { repositoryFiles } from "../../support/docs/manual.ts";
+import { repositoryFiles } from "#/test/support/docs/manual.ts";
 
 const BASH_WITH_OPTIONS = /"(?:\/[a-z/]+)?bash",\s*\[?\s*"(-[a-z-]+)"/g;
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { navigation } from "../../../tools/site/navigation.ts";
-import { sitePath } from "../../../tools/site/page-paths.ts";
-import { siteContent } from "../../../tools/site/site-content.ts";
+import { navigation } from "#/tools/site/navigation.ts";
+import { sitePath } from "#/tools/site/page-paths.ts";
+import { siteContent } from "#/tools/site/site-content.ts";
 
 const { pages } = siteContent();
 

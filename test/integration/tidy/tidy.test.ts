@@ -39,10 +39,10 @@ test("no file has a to-do marker, and no test is skipped", () => {
   expect(found).toEqual([]);
 });
 
-test("every relative import of a test names a file, because neither the type checker nor CI loads the suites", () => {
+test("every local import of a test names a file, because neither the type checker nor CI loads the suites", () => {
   const missing = files.flatMap((path) =>
-    Array.from(readFileSync(path, "utf8").matchAll(/^(?:import|\}).* from "(\.[^"]+)";$/gm), ([, target]) =>
-      join(dirname(path), target),
+    Array.from(readFileSync(path, "utf8").matchAll(/^(?:import|\}).* from "([.#][^"]+)";$/gm), ([, target]) =>
+      target.startsWith("#/") ? target.slice(2) : join(dirname(path), target),
     ).filter((target) => path.startsWith("test/") && !existsSync(target)),
   );
   expect(missing).toEqual([]);

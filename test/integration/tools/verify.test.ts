@@ -2,13 +2,13 @@ import { spawnSync } from "node:child_process";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { resultsTable } from "../../../tools/verify/results-table.ts";
-import { selectSteps } from "../../../tools/verify/select-steps.ts";
-import { commandOf } from "../../../tools/verify/step.ts";
-import { readReport } from "../../../tools/verify/step-report.ts";
-import { appendResult, countingResults, readResults } from "../../../tools/verify/step-results.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { resultsTable } from "#/tools/verify/results-table.ts";
+import { selectSteps } from "#/tools/verify/select-steps.ts";
+import { commandOf } from "#/tools/verify/step.ts";
+import { readReport } from "#/tools/verify/step-report.ts";
+import { appendResult, countingResults, readResults } from "#/tools/verify/step-results.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const result = (name, fields = {}) => ({
   name,

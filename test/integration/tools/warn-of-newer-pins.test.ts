@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { NODE_PACKAGES, NODE_VERSION } from "../../../tools/build/pinned-node.ts";
-import { PINS } from "../../../tools/pins.ts";
-import { standInPrograms } from "../../support/processes/stand-in-programs.ts";
+import { NODE_PACKAGES, NODE_VERSION } from "#/tools/build/pinned-node.ts";
+import { PINS } from "#/tools/pins.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
 
 /** What npm prints if only the pin is in the requested range. */
 const ONLY_THE_PIN = 'echo "\\"${2#*^}\\""';

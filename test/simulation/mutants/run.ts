@@ -1,5 +1,5 @@
-import { suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
+import { suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { mutate, type Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 import { SourceCopy } from "./source-copy.ts";

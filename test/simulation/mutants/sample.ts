@@ -1,5 +1,5 @@
-import { parseNumber, seedOption, suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
+import { parseNumber, seedOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { drawSample, GUARDED_MODULES, guardedSites, mutantsOf, type GeneratedMutant } from "./generated/draw-sample.ts";
 import type { Site } from "./generated/find-sites.ts";
 import { Judge } from "./generated/judge.ts";

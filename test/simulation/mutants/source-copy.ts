@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import type { VitestReport } from "./test-outcome.ts";
 
 const LINKED = ["node_modules", "dist"];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { findProblems } from "../../../operator/plugin/status/problems.ts";
+import { findProblems } from "#/operator/plugin/status/problems.ts";
 import { explore } from "./explorer.ts";
 import { createExploration } from "./runs.ts";
 

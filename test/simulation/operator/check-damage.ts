@@ -1,4 +1,4 @@
-import type { Step } from "../../../operator/plan/cluster/step.ts";
+import type { Step } from "#/operator/plan/cluster/step.ts";
 import { intactVoters, isKnownDamaged } from "./damage-model.ts";
 import { hasDisk, hasMajority, isAlive } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";

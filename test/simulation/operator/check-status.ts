@@ -1,6 +1,6 @@
-import type { clusterConditions } from "../../../operator/plan/cluster/status/cluster-conditions.ts";
-import type { Decision } from "../../../operator/plan/cluster/decision.ts";
-import type { Observation } from "../../../operator/plan/cluster/observation.ts";
+import type { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
 import { isKnownDamaged } from "./damage-model.ts";
 import { isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { act, operationFor, wait } from "../../../operator/plan/cluster/make-decision.ts";
-import { damagedVoters } from "../../../operator/plan/cluster/known-damage.ts";
-import { clusterConditions } from "../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { plan } from "../../../operator/plan/plan.ts";
+import { act, operationFor, wait } from "#/operator/plan/cluster/make-decision.ts";
+import { damagedVoters } from "#/operator/plan/cluster/known-damage.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { explore } from "./explorer.ts";
 import { createExploration, runAndReport } from "./runs.ts";
 import { TEMPLATES } from "./world.ts";

@@ -1,6 +1,6 @@
-import type { MemberStatus } from "../../../operator/types/cluster/etcd-cluster-status.ts";
-import type { FaultReport } from "../../../operator/types/cluster/fault-report.ts";
-import { timestamp } from "../../../operator/types/condition.ts";
+import type { MemberStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
+import type { FaultReport } from "#/operator/types/cluster/fault-report.ts";
+import { timestamp } from "#/operator/types/condition.ts";
 import type { ModelEvent } from "./environment.ts";
 import { operationWorlds } from "./node-model.ts";
 import { hasDisk, hasMajority, isAlive, isServing } from "./raft-model.ts";

@@ -1,7 +1,7 @@
-import type { Decision } from "../../../operator/plan/cluster/decision.ts";
-import { refusalKey } from "../../../operator/plan/cluster/refusal-backoff.ts";
-import { hasServingQuorum } from "../../../operator/plan/cluster/quorum.ts";
-import type { ApplyObject, BackUpSurvivor, Step } from "../../../operator/plan/cluster/step.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import { refusalKey } from "#/operator/plan/cluster/refusal-backoff.ts";
+import { hasServingQuorum } from "#/operator/plan/cluster/quorum.ts";
+import type { ApplyObject, BackUpSurvivor, Step } from "#/operator/plan/cluster/step.ts";
 import { beginPass } from "./damage-model.ts";
 import { executeRestoreInPlace, replaceDisk } from "./execute-restore-in-place.ts";
 import { fillVolume } from "./fill-volume.ts";

@@ -1,7 +1,7 @@
 import type { FaultKind } from "./faults.ts";
 import { DEFAULT_FAULTS, FORESEEABLE_FAULTS, type Run, runAndReport } from "./runs.ts";
-import { parseNumber, seedOption, suiteCommand } from "../../support/harness/suite-command.ts";
-import { Verdicts } from "../../support/harness/verdicts.ts";
+import { parseNumber, seedOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 
 const KINDS = [...new Set([...DEFAULT_FAULTS, ...FORESEEABLE_FAULTS, "operator cut off"])];
 

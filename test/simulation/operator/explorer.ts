@@ -1,7 +1,7 @@
-import type { Decision } from "../../../operator/plan/cluster/decision.ts";
-import type { Observation } from "../../../operator/plan/cluster/observation.ts";
-import { clusterConditions } from "../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
 import { nextEnvironmentEvent } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";
 import { type FaultOptions, possibleFaults, possibleRecoveries } from "./faults.ts";

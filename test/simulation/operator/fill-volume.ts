@@ -1,4 +1,4 @@
-import type { Step } from "../../../operator/plan/cluster/step.ts";
+import type { Step } from "#/operator/plan/cluster/step.ts";
 import { diskIncarnation } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type World, newClaim, slotAt } from "./world.ts";

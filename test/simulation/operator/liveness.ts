@@ -1,5 +1,5 @@
-import type { Decision } from "../../../operator/plan/cluster/decision.ts";
-import type { Observation } from "../../../operator/plan/cluster/observation.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
 import { isDamageBeyondRepair } from "./damage-model.ts";
 import { nextEnvironmentEvent } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";

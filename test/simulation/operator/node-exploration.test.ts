@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { act, operationFor, wait } from "../../../operator/plan/cluster/make-decision.ts";
-import { claimAt, podAt } from "../../../operator/plan/cluster/member-pod.ts";
-import { autoReplace } from "../../../operator/plan/cluster/membership/auto-replace.ts";
-import { plan } from "../../../operator/plan/plan.ts";
-import { timestamp } from "../../../operator/types/condition.ts";
+import { act, operationFor, wait } from "#/operator/plan/cluster/make-decision.ts";
+import { claimAt, podAt } from "#/operator/plan/cluster/member-pod.ts";
+import { autoReplace } from "#/operator/plan/cluster/membership/auto-replace.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { timestamp } from "#/operator/types/condition.ts";
 import { explore } from "./explorer.ts";
 import { withDeletedNodes } from "./node-model.ts";
 import { createExploration, runAndReport } from "./runs.ts";

@@ -1,7 +1,7 @@
-import type { Claim, Observation, Pod } from "../../../operator/plan/cluster/observation.ts";
-import type { ObservedNode } from "../../../operator/plan/cluster/observed-node.ts";
-import type { Step } from "../../../operator/plan/cluster/step.ts";
-import { timestamp } from "../../../operator/types/condition.ts";
+import type { Claim, Observation, Pod } from "#/operator/plan/cluster/observation.ts";
+import type { ObservedNode } from "#/operator/plan/cluster/observed-node.ts";
+import type { Step } from "#/operator/plan/cluster/step.ts";
+import { timestamp } from "#/operator/types/condition.ts";
 import { hasDisk, hasMajority, isAlive } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import {

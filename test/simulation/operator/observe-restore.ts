@@ -1,5 +1,5 @@
 import { observedRecovery } from "./recovery-model.ts";
-import type { SeedRestore } from "../../../operator/plan/cluster/observation.ts";
+import type { SeedRestore } from "#/operator/plan/cluster/observation.ts";
 import { LONG_AGO_MS, type ModelJob, NOW_MS, type World } from "./world.ts";
 
 /**

@@ -1,4 +1,4 @@
-import type { Observation, Pod, Process } from "../../../operator/plan/cluster/observation.ts";
+import type { Observation, Pod, Process } from "#/operator/plan/cluster/observation.ts";
 import { observedFaults, recordedDamage } from "./damage-model.ts";
 import { observedGoneNodes, observedPodNode, observedVolumeNode } from "./node-model.ts";
 import { observedSeedRestore, observedReplacement } from "./observe-restore.ts";

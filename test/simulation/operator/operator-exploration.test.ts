@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { plan } from "../../../operator/plan/plan.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { explore } from "./explorer.ts";
 import { DEFAULT_FAULTS, createExploration, FORESEEABLE_FAULTS, runAndReport } from "./runs.ts";
 

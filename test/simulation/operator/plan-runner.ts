@@ -1,5 +1,5 @@
-import type { Decision } from "../../../operator/plan/cluster/decision.ts";
-import { plan } from "../../../operator/plan/plan.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { nextEnvironmentEvent } from "./environment.ts";
 import { executeStep } from "./execute-step.ts";
 import { type RemovedMemberBehavior, observeWorld } from "./observe-world.ts";

@@ -1,8 +1,8 @@
-import { act, operationFor, wait } from "../../../operator/plan/cluster/make-decision.ts";
-import type { Decision } from "../../../operator/plan/cluster/decision.ts";
-import { isHealthy, podAt } from "../../../operator/plan/cluster/member-pod.ts";
-import type { Observation } from "../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../operator/plan/plan.ts";
+import { act, operationFor, wait } from "#/operator/plan/cluster/make-decision.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import { isHealthy, podAt } from "#/operator/plan/cluster/member-pod.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
 
 /** A planner with a plausible bug, and the violation that the explorer must report for it. */
 export interface PlantedBug {

@@ -1,4 +1,4 @@
-import type { Step } from "../../../operator/plan/cluster/step.ts";
+import type { Step } from "#/operator/plan/cluster/step.ts";
 import { type ModelClaim, type ModelMember, type ModelPod, type World, newId, slotAt } from "./world.ts";
 
 /** The steps that the server executes. */

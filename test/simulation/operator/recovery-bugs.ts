@@ -1,7 +1,7 @@
-import type { Observation } from "../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../operator/plan/plan.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import type { PlantedBug } from "./planted-bugs.ts";
-import type { Recovery } from "../../../operator/plan/cluster/seeding/replacement.ts";
+import type { Recovery } from "#/operator/plan/cluster/seeding/replacement.ts";
 
 /**
  * Bugs that the planner could have in a recovery, which rebuilds a cluster from one surviving member after the quorum

@@ -2,7 +2,7 @@ import type { ModelEvent } from "./environment.ts";
 import { isAlive, isServing } from "./raft-model.ts";
 import { mustHold } from "./violation.ts";
 import { type ModelRecovery, type World, copyWorld, healthyWorld } from "./world.ts";
-import type { Recovery } from "../../../operator/plan/cluster/seeding/replacement.ts";
+import type { Recovery } from "#/operator/plan/cluster/seeding/replacement.ts";
 
 /**
  * The incarnation that a recovery starts. A recovery rebuilds a cluster from one surviving member after the quorum is

@@ -1,5 +1,5 @@
-import { plan } from "../../../operator/plan/plan.ts";
-import { findProblems } from "../../../operator/plugin/status/problems.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { findProblems } from "#/operator/plugin/status/problems.ts";
 import { damagedWorlds } from "./damage-model.ts";
 import { type RandomWalks, type Exploration, type ExplorationStats, explore, exploreRandomly } from "./explorer.ts";
 import type { FaultKind } from "./faults.ts";

@@ -1,5 +1,5 @@
-import type { Decision } from "../../../operator/plan/cluster/decision.ts";
-import type { Step } from "../../../operator/plan/cluster/step.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import type { Step } from "#/operator/plan/cluster/step.ts";
 import { checkDamagedReplacement, checkDamageNotWorse } from "./check-damage.ts";
 import { checkFormerDataKept, checkIncarnations } from "./check-incarnations.ts";
 import { isKnownDamaged } from "./damage-model.ts";

@@ -1,4 +1,4 @@
-import type { Operation } from "../../../operator/plan/cluster/operation.ts";
+import type { Operation } from "#/operator/plan/cluster/operation.ts";
 import type { MemberStep } from "./raft-model.ts";
 import { type Disk, LONG_AGO_MS, type ModelMember, type Slot, type World } from "./world.ts";
 

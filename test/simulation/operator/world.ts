@@ -1,4 +1,4 @@
-import type { Operation } from "../../../operator/plan/cluster/operation.ts";
+import type { Operation } from "#/operator/plan/cluster/operation.ts";
 import type { MemberStep } from "./raft-model.ts";
 
 /** Pod templates. A pod with the bad template never starts, and the others run. */

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
-import { s3GatewayBinary } from "../../../tools/kubernetes/binaries.ts";
+import { s3GatewayBinary } from "#/tools/kubernetes/binaries.ts";
 import { freePorts } from "../network/free-ports.ts";
 import { waitUntil } from "../time/wait-until.ts";
 

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
-import { Code, RpcError } from "../../../server/lib/rpc/status.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
 import { fakeEtcd } from "../operator/fake-etcd.ts";
 import { goldenFile } from "../harness/golden.ts";
 

@@ -1,6 +1,6 @@
-import type { JobDependencies } from "../../../operator/backup/job/job-dependencies.ts";
-import { nodeDisk } from "../../../server/storage/disk/node-disk.ts";
-import { openDiskStore } from "../../../server/storage/store/open-store.ts";
+import type { JobDependencies } from "#/operator/backup/job/job-dependencies.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { openDiskStore } from "#/server/storage/store/open-store.ts";
 
 /**
  * Returns a Job's dependencies for tests. They use the real disk but report unlimited free space. The clock advances by

@@ -1,4 +1,4 @@
-import type { StoredBackup } from "../../../operator/plan/backup/backup-status.ts";
+import type { StoredBackup } from "#/operator/plan/backup/backup-status.ts";
 
 /** The fields that differ between uploads. */
 type UploadFields = Pick<

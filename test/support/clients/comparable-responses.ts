@@ -1,5 +1,5 @@
-import type { Client } from "../../../server/client/client.ts";
-import { RpcError } from "../../../server/lib/rpc/status.ts";
+import type { Client } from "#/server/client/client.ts";
+import { RpcError } from "#/server/lib/rpc/status.ts";
 import type { RecordedCall } from "./random-operations.ts";
 
 /** A cluster's response, normalized so that it can be compared with another cluster's. */

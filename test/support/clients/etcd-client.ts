@@ -20,7 +20,7 @@ import {
   type PutResponse,
   type RangeResponse,
   type StatusResponse,
-} from "../../../server/lib/proto/gen/rpc_pb.js";
+} from "#/server/lib/proto/gen/rpc_pb.js";
 
 const encoder = new TextEncoder();
 

@@ -1,6 +1,6 @@
-import type { Member } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { Membership, ReplaceResponse_Phase } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import type { Member } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Membership, ReplaceResponse_Phase } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
 import type { Cluster, ClusterMember } from "../members/cluster.ts";
 import { details, type EtcdClient } from "./etcd-client.ts";
 import type { ServerBinary } from "../members/server-binary.ts";

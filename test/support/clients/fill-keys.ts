@@ -1,4 +1,4 @@
-import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
 import { bytes, type EtcdClient } from "./etcd-client.ts";
 import { waitUntil } from "../time/wait-until.ts";
 

@@ -1,7 +1,7 @@
 import { ScalarType, type DescField, type DescMessage, type Message } from "@bufbuild/protobuf";
 import { reflect, type ReflectList, type ReflectMessage } from "@bufbuild/protobuf/reflect";
-import { must } from "../../../server/lib/base/assert.ts";
-import type { Random } from "../../../server/lib/base/prng.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 
 /** The ways in which a valid protobuf encoding can differ from the one that Go writes, without a change of meaning. */
 export const LIBERTIES = ["defaults", "unknown", "repeated", "reordered", "padded"] as const;

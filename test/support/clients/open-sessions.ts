@@ -1,8 +1,8 @@
-import { Client } from "../../../server/client/client.ts";
-import { KeptLease } from "../../../server/client/kept-lease.ts";
-import type { UserLogin } from "../../../server/client/login.ts";
-import { prefixEnd } from "../../../server/client/prefix-end.ts";
-import { watchChanges } from "../../../server/client/watch-changes.ts";
+import { Client } from "#/server/client/client.ts";
+import { KeptLease } from "#/server/client/kept-lease.ts";
+import type { UserLogin } from "#/server/client/login.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { watchChanges } from "#/server/client/watch-changes.ts";
 import type { Verdicts } from "../harness/verdicts.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import { bytes } from "./etcd-client.ts";

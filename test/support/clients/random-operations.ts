@@ -1,7 +1,7 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { seededRandom, type Random } from "../../../server/lib/base/prng.ts";
-import type { Client } from "../../../server/client/client.ts";
-import type { CompareSchema, RangeRequestSchema, RequestOpSchema } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import type { Client } from "#/server/client/client.ts";
+import type { CompareSchema, RangeRequestSchema, RequestOpSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 
 type Range = MessageInitShape<typeof RangeRequestSchema>;
 type Operation = MessageInitShape<typeof RequestOpSchema>;

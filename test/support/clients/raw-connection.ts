@@ -4,7 +4,7 @@ import { connect } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { fromBinary } from "@bufbuild/protobuf";
-import { PREFIX_BYTES } from "../../../server/api/grpc/message-reader.ts";
+import { PREFIX_BYTES } from "#/server/api/grpc/message-reader.ts";
 import { rawCall } from "../network/greedy-host.ts";
 
 /** Longer messages are counted but not decoded, so that the clients leave the CPUs to the members. */

@@ -1,4 +1,4 @@
-import type { DuplexStream } from "../../../server/client/calls.ts";
+import type { DuplexStream } from "#/server/client/calls.ts";
 
 /**
  * A duplex stream whose server side the test controls. The test can inspect the requests, and decides when responses

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { Auth, Lease } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Auth, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
 import type { EtcdClient } from "./etcd-client.ts";
 
 /** What a member has stored, in a form that is equal for etcd and Kvorum. */

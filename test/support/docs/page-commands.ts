@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 /** Returns the shell blocks of one section of a page, in their order. */
 export function pageCommands(page: string, heading: string): readonly string[] {

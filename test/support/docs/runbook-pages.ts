@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 const FOLDER = join(repositoryRoot, "docs/runbooks");
 

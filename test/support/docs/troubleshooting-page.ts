@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import { pageCommands } from "./page-commands.ts";
 
 export const TROUBLESHOOTING_PAGE = "docs/troubleshooting.md";

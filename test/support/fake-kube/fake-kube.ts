@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
-import type { KubeError } from "../../../operator/kube/kube-error.ts";
+import type { KubeError } from "#/operator/kube/kube-error.ts";
 import type { JsonObject } from "./json-object.ts";
 import { executeRequest, isSelected, type FakeRequest, type FakeResponse, type FakeVerb } from "./execute-request.ts";
 import type { KubeWrite } from "./memory-client.ts";

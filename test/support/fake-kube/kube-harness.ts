@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Connection } from "../../../operator/kube/connection.ts";
-import type { ApiCallerOptions } from "../../../operator/kube/api-caller.ts";
-import { KubeClient } from "../../../operator/kube/kube-client.ts";
+import type { Connection } from "#/operator/kube/connection.ts";
+import type { ApiCallerOptions } from "#/operator/kube/api-caller.ts";
+import { KubeClient } from "#/operator/kube/kube-client.ts";
 import { ManualClock } from "../time/manual-clock.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import { FakeKube } from "./fake-kube.ts";

@@ -1,10 +1,10 @@
-import type { DeleteOptions, ObjectList, Selection, WatchOptions } from "../../../operator/kube/kube-client.ts";
-import { isFault, KubeError } from "../../../operator/kube/kube-error.ts";
-import type { DesiredKubeObject } from "../../../operator/kube/kube-object.ts";
-import type { ObjectKey } from "../../../operator/kube/object-key.ts";
-import type { ResourceKind, ResourceTarget } from "../../../operator/kube/resource-kind.ts";
-import { statusFault } from "../../../operator/kube/status-fault.ts";
-import { FIELD_MANAGER } from "../../../operator/types/names.ts";
+import type { DeleteOptions, ObjectList, Selection, WatchOptions } from "#/operator/kube/kube-client.ts";
+import { isFault, KubeError } from "#/operator/kube/kube-error.ts";
+import type { DesiredKubeObject } from "#/operator/kube/kube-object.ts";
+import type { ObjectKey } from "#/operator/kube/object-key.ts";
+import type { ResourceKind, ResourceTarget } from "#/operator/kube/resource-kind.ts";
+import { statusFault } from "#/operator/kube/status-fault.ts";
+import { FIELD_MANAGER } from "#/operator/types/names.ts";
 import type { FakeRequest, FakeVerb } from "./execute-request.ts";
 import type { FakeKube, WatchEvent } from "./fake-kube.ts";
 import type { JsonObject } from "./json-object.ts";

@@ -1,7 +1,7 @@
 import Ajv from "ajv";
-import { KINDS } from "../../../operator/types/custom-resource-definition.ts";
-import { API_VERSION } from "../../../operator/types/kind.ts";
-import { fillDefaults } from "../../../operator/types/schema/schema-defaults.ts";
+import { KINDS } from "#/operator/types/custom-resource-definition.ts";
+import { API_VERSION } from "#/operator/types/kind.ts";
+import { fillDefaults } from "#/operator/types/schema/schema-defaults.ts";
 
 const SCHEMAS = new Map(KINDS.map(({ plural, schema }) => [`${API_VERSION}/${plural}`, schema]));
 const RFC_3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/;

@@ -1,7 +1,7 @@
 import { mkdtempSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { must } from "../../../server/lib/base/assert.ts";
+import { must } from "#/server/lib/base/assert.ts";
 import { Cluster, type ClusterMember, type ClusterOptions } from "../members/cluster.ts";
 import { CpuCgroup } from "./cpu-cgroup.ts";
 import { LoopDisk } from "./loop-disk.ts";

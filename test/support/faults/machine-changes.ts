@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
+import { shellQuote } from "#/server/cli/io/shell-quote.ts";
 
 /**
  * Runs commands that change this machine, such as a mount, and undoes them however this process exits.

@@ -1,4 +1,4 @@
-import { addToReport } from "../../../tools/verify/step-report.ts";
+import { addToReport } from "#/tools/verify/step-report.ts";
 
 /**
  * Reports a measured figure that has a target and depends on the machine's speed. A miss is printed after `slow`, and

@@ -1,4 +1,4 @@
-import type { ClientGuard } from "../../../server/lib/ports/client-guard.ts";
+import type { ClientGuard } from "#/server/lib/ports/client-guard.ts";
 
 const rethrow = (error: unknown): never => {
   throw error;

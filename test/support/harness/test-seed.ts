@@ -12,6 +12,11 @@ export function searchSize(count: number): number {
   return process.env["KVORUM_FEW_SEEDS"] === "1" ? Math.ceil(count / 10) : count;
 }
 
+/** Returns the distance between the points that a search of every point tries, such as every call that can crash. */
+export function searchStride(): number {
+  return 10 / searchSize(10);
+}
+
 /** Lists the seeds of a simulation's courses, from `TEST_SEED` on. `KVORUM_COURSES` overrides their number. */
 export function courseSeeds(count: number): readonly number[] {
   return Array.from({ length: Number(process.env["KVORUM_COURSES"] ?? count) }, (_, index) => TEST_SEED + index);

@@ -1,5 +1,5 @@
-import { errorChainMessages } from "../../../tools/error-chain-messages.ts";
-import { addToReport, formatCounts, type Counts } from "../../../tools/verify/step-report.ts";
+import { errorChainMessages } from "#/tools/error-chain-messages.ts";
+import { addToReport, formatCounts, type Counts } from "#/tools/verify/step-report.ts";
 import { checkFigure } from "./check-figure.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { BlockList, isIPv6 } from "node:net";
-import type { Labels, NetworkPolicy } from "../../../operator/resources/kubernetes-objects.ts";
-import type { AccessPeer } from "../../../operator/types/cluster-spec/access-schema.ts";
+import type { Labels, NetworkPolicy } from "#/operator/resources/kubernetes-objects.ts";
+import type { AccessPeer } from "#/operator/types/cluster-spec/access-schema.ts";
 
 /** The source of a connection: a pod, or an address outside the Kubernetes cluster. */
 export type Caller =

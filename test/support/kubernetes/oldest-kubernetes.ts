@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 const chart = readFileSync(join(repositoryRoot, "charts/kvorum/Chart.yaml"), "utf8");
 const minVersion = /^kubeVersion: ">=(1\.\d+)\./m.exec(chart)?.[1];

@@ -1,6 +1,6 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Auth, KV } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Auth, KV } from "#/server/lib/proto/gen/rpc_pb.js";
 import { bytes, details } from "../clients/etcd-client.ts";
 import type { ClusterMember } from "./cluster.ts";
 

@@ -1,6 +1,6 @@
 import type { TestContext } from "vitest";
-import { must } from "../../../server/lib/base/assert.ts";
-import { Compare_CompareTarget as CompareTarget, KV } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { must } from "#/server/lib/base/assert.ts";
+import { Compare_CompareTarget as CompareTarget, KV } from "#/server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../clients/etcd-client.ts";
 import { findText, flipBit } from "../storage/damaged-files.ts";
 import { waitUntil } from "../time/wait-until.ts";

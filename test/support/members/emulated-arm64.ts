@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { shellQuote } from "../../../server/cli/io/shell-quote.ts";
-import { debianFiles } from "../../../tools/programs/debian-files.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { shellQuote } from "#/server/cli/io/shell-quote.ts";
+import { debianFiles } from "#/tools/programs/debian-files.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import { tempFolder } from "../harness/temp-folder.ts";
 import { packKvorum, runInShell } from "./installed-kvorum.ts";
 

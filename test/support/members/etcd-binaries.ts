@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { accessSync, constants } from "node:fs";
 import { join } from "node:path";
-import { cacheFolder } from "../../../tools/cache-folder.ts";
+import { cacheFolder } from "#/tools/cache-folder.ts";
 
 /**
  * Returns the path of a real etcd binary, from $KVORUM_ETCD_BIN or the cache. Throws a clear error if it is missing.

@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { Auth, KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Auth, KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../clients/etcd-client.ts";
 import type { ClusterMember } from "./cluster.ts";
 

@@ -1,4 +1,4 @@
-import type { Compatibility } from "../../../server/lib/base/compatibility.ts";
+import type { Compatibility } from "#/server/lib/base/compatibility.ts";
 
 type CompatibilityFields<Row extends keyof Compatibility> = Row;
 

@@ -1,5 +1,5 @@
-import { sampleLines } from "../../../operator/types/metrics-text.ts";
-import { must } from "../../../server/lib/base/assert.ts";
+import { sampleLines } from "#/operator/types/metrics-text.ts";
+import { must } from "#/server/lib/base/assert.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import type { ClusterMember } from "./cluster.ts";
 

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { seriesValue } from "../../../operator/types/metrics-text.ts";
-import { KV } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
 import type { ClusterMember } from "./cluster.ts";
 
 const VALUE_BYTES = 1_000_000;

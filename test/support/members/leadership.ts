@@ -1,5 +1,5 @@
-import { must } from "../../../server/lib/base/assert.ts";
-import { Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { must } from "#/server/lib/base/assert.ts";
+import { Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../clients/etcd-client.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import type { ClusterMember } from "./cluster.ts";

@@ -2,7 +2,7 @@ import { execFile, execFileSync, spawnSync, type SpawnSyncReturns } from "node:c
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import { storedState, type StoredState } from "../clients/stored-state.ts";
 import { ClusterMember, freeAddresses, type MemberAddresses } from "./cluster.ts";
 import { waitUntil } from "../time/wait-until.ts";

@@ -1,4 +1,4 @@
-import { WriteTxn } from "../../../server/state/mvcc/write-txn.ts";
+import { WriteTxn } from "#/server/state/mvcc/write-txn.ts";
 
 /**
  * A preload script for a server (`--import`) that injects a bug: writing the key "poison" throws. If this module's URL

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
-import { Membership } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { Cluster as ClusterService } from "../../../server/lib/proto/gen/rpc_pb.js";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../clients/etcd-client.ts";
 import { serverBinary, type ServerBinary } from "./server-binary.ts";
 import { startCluster } from "./start-members.ts";

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
-import { seriesValue } from "../../../operator/types/metrics-text.ts";
-import { Client } from "../../../server/client/client.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { Client } from "#/server/client/client.ts";
 import { etcdBinary } from "./etcd-binaries.ts";
 import { serverBinary } from "./server-binary.ts";
 import { freePorts } from "../network/free-ports.ts";

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { issueSecret } from "../../../operator/certificates/issue-secret.ts";
-import { secretText, type SecretData } from "../../../operator/certificates/secret-data.ts";
-import { clusterCertificates } from "../../../operator/resources/tls/cluster-certificates.ts";
-import type { CertificatePurpose } from "../../../operator/types/names.ts";
-import { Client } from "../../../server/client/client.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { secretText, type SecretData } from "#/operator/certificates/secret-data.ts";
+import { clusterCertificates } from "#/operator/resources/tls/cluster-certificates.ts";
+import type { CertificatePurpose } from "#/operator/types/names.ts";
+import { Client } from "#/server/client/client.ts";
 import { atEnd } from "../harness/lifetime.ts";
 import { mountedSecret } from "../kubernetes/mounted-secret.ts";
 import { etcdCluster } from "../operator/operator-objects.ts";

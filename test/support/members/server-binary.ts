@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { etcd37, releasedEtcdBinaries } from "../../../tools/programs/etcd-binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { etcd37, releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 /** A server that a harness can start. The same tests run against Kvorum and against real etcd. */
 export interface ServerBinary {

@@ -1,4 +1,4 @@
-import { Leadership } from "../../../server/consensus/driver/leadership.ts";
+import { Leadership } from "#/server/consensus/driver/leadership.ts";
 
 /** Stands in for a `LeaderConfirmation`. A test sets its fields, and a quorum responds at once unless it replaces `confirm`. */
 export class FakeConfirmation {

@@ -1,4 +1,4 @@
-import { etcdWithV2 } from "../../../tools/programs/etcd-binaries.ts";
+import { etcdWithV2 } from "#/tools/programs/etcd-binaries.ts";
 import type { Cluster } from "./cluster.ts";
 import { startCluster } from "./start-members.ts";
 

@@ -1,4 +1,4 @@
-import { seriesValue } from "../../../operator/types/metrics-text.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
 
 /** A server's event-loop delay, in milliseconds, since its metrics were last read. */
 export interface EventLoopDelay {

@@ -1,4 +1,4 @@
-import { parseSampleLine, sampleLabels } from "../../../operator/types/metrics-text.ts";
+import { parseSampleLine, sampleLabels } from "#/operator/types/metrics-text.ts";
 
 /** One sample line of the Prometheus text format. */
 export interface MetricSample {

@@ -1,7 +1,7 @@
 import { connect, type Socket } from "node:net";
 import { create, toBinary, type DescMessage, type DescMethod, type MessageInitShape } from "@bufbuild/protobuf";
-import { messagePrefix } from "../../../server/api/grpc/message-reader.ts";
-import { MAX_FRAME_BYTES } from "../../../server/api/http2/frame.ts";
+import { messagePrefix } from "#/server/api/grpc/message-reader.ts";
+import { MAX_FRAME_BYTES } from "#/server/api/http2/frame.ts";
 import { callHeaders, END_HEADERS, FRAME, frame, PREFACE } from "./http2-frames.ts";
 
 /** The first bytes that an HTTP/2 client sends. */

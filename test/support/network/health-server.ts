@@ -2,15 +2,11 @@ import { createServer, type RequestListener } from "node:http";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { Client, type ChannelCredentials } from "@grpc/grpc-js";
 import { onTestFinished } from "vitest";
-import { GrpcServer } from "../../../server/api/grpc/grpc-server.ts";
-import { SharedListener } from "../../../server/api/grpc/listener/shared-listener.ts";
-import type { ServerTls } from "../../../server/security/tls/tls-files.ts";
-import {
-  Health,
-  HealthCheckRequestSchema,
-  HealthCheckResponseSchema,
-} from "../../../server/lib/proto/gen/health_pb.js";
-import { bindService, type CallContext } from "../../../server/lib/rpc/service.ts";
+import { GrpcServer } from "#/server/api/grpc/grpc-server.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import type { ServerTls } from "#/server/security/tls/tls-files.ts";
+import { Health, HealthCheckRequestSchema, HealthCheckResponseSchema } from "#/server/lib/proto/gen/health_pb.js";
+import { bindService, type CallContext } from "#/server/lib/rpc/service.ts";
 import { strictGuard } from "../harness/strict-guard.ts";
 
 /** A keepalive interval that is longer than any test, so that no connection is pinged. */

@@ -1,10 +1,10 @@
-import { concatBytes } from "../../../server/lib/base/bytes.ts";
-import { Connection, type ConnectionLimits } from "../../../server/api/http2/connection.ts";
-import { ErrorCode } from "../../../server/api/http2/error-code.ts";
-import { FrameReader } from "../../../server/api/http2/frame-reader.ts";
-import { FrameType, Flag, readUint31 } from "../../../server/api/http2/frame.ts";
-import type { RequestEvents } from "../../../server/api/http2/request-events.ts";
-import type { Stream } from "../../../server/api/http2/stream.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { Connection, type ConnectionLimits } from "#/server/api/http2/connection.ts";
+import { ErrorCode } from "#/server/api/http2/error-code.ts";
+import { FrameReader } from "#/server/api/http2/frame-reader.ts";
+import { FrameType, Flag, readUint31 } from "#/server/api/http2/frame.ts";
+import type { RequestEvents } from "#/server/api/http2/request-events.ts";
+import type { Stream } from "#/server/api/http2/stream.ts";
 import { frame, PREFACE } from "./http2-frames.ts";
 
 export const LIMITS: ConnectionLimits = {

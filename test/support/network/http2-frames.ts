@@ -1,4 +1,4 @@
-import { concatBytes } from "../../../server/lib/base/bytes.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
 
 /** The connection preface, which a client sends first. */
 export const PREFACE = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");

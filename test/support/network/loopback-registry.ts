@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { hashSync } from "bcryptjs";
-import { debianFiles } from "../../../tools/programs/debian-files.ts";
+import { debianFiles } from "#/tools/programs/debian-files.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import type { CertificateFiles } from "../tls/certificates.ts";
 

@@ -1,8 +1,8 @@
-import type { AuthStore } from "../../../server/state/auth/auth-store.ts";
-import { DomainError } from "../../../server/lib/base/domain-error.ts";
-import type { Client } from "../../../server/client/client.ts";
-import { faultStatus } from "../../../server/lib/rpc/fault-status.ts";
-import { RpcError } from "../../../server/lib/rpc/status.ts";
+import type { AuthStore } from "#/server/state/auth/auth-store.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import type { Client } from "#/server/client/client.ts";
+import { faultStatus } from "#/server/lib/rpc/fault-status.ts";
+import { RpcError } from "#/server/lib/rpc/status.ts";
 
 type Calls = Client["auth"];
 type AuthHandlers = { readonly [Name in keyof Calls]?: (request: never) => unknown };

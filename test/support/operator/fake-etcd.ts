@@ -16,9 +16,9 @@ import {
   type ServiceDefinition,
 } from "@grpc/grpc-js";
 import { onTestFinished } from "vitest";
-import { Membership } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { Auth, Cluster, KV, Maintenance } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { RpcError } from "../../../server/lib/rpc/status.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { Auth, Cluster, KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { RpcError } from "#/server/lib/rpc/status.ts";
 
 type MethodHandler<M> = M extends {
   methodKind: infer K;

@@ -1,6 +1,6 @@
-import { hexId } from "../../../server/lib/base/ids.ts";
-import { Cluster as ClusterService, type Member } from "../../../server/lib/proto/gen/rpc_pb.js";
-import { Membership, ReplaceResponse_Phase } from "../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import { hexId } from "#/server/lib/base/ids.ts";
+import { Cluster as ClusterService, type Member } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Membership, ReplaceResponse_Phase } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
 import { details, type EtcdClient } from "../clients/etcd-client.ts";
 import { PermitSigner, type PermitFields } from "./permit-signer.ts";
 import type { Pod } from "./pod.ts";

@@ -1,5 +1,5 @@
-import { addMemberCommand } from "../../../server/cli/member.ts";
-import { runTool, toolCommand } from "../../../server/cli/command-line.ts";
+import { addMemberCommand } from "#/server/cli/member.ts";
+import { runTool, toolCommand } from "#/server/cli/command-line.ts";
 
 /** A variant of `kvorum member` that kills itself with SIGKILL at the startup step named in $KILL_AT. */
 const program = toolCommand("kvorum");

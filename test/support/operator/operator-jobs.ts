@@ -1,10 +1,10 @@
-import type { BackupTask } from "../../../operator/resources/jobs/backup-commands.ts";
-import { backupJob } from "../../../operator/resources/backup/backup-job.ts";
-import type { Job } from "../../../operator/resources/kubernetes-objects.ts";
-import { restoreJob } from "../../../operator/resources/restore/restore-job.ts";
-import { sourceJob, type SourceTask } from "../../../operator/resources/restore/source-job.ts";
-import type { EtcdBackupStoreSpecInput } from "../../../operator/types/store/etcd-backup-store.ts";
-import type { EtcdClusterSpecInput } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
+import type { BackupTask } from "#/operator/resources/jobs/backup-commands.ts";
+import { backupJob } from "#/operator/resources/backup/backup-job.ts";
+import type { Job } from "#/operator/resources/kubernetes-objects.ts";
+import { restoreJob } from "#/operator/resources/restore/restore-job.ts";
+import { sourceJob, type SourceTask } from "#/operator/resources/restore/source-job.ts";
+import type { EtcdBackupStoreSpecInput } from "#/operator/types/store/etcd-backup-store.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
 import { etcdBackup, etcdBackupStore, etcdCluster, etcdRestore } from "./operator-objects.ts";
 import { PLATFORM } from "./operator-platform.ts";
 

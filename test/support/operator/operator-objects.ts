@@ -1,20 +1,17 @@
-import type { EtcdRestore, EtcdRestoreSpecInput } from "../../../operator/types/restore/etcd-restore.ts";
-import { ETCD_RESTORE_SPEC } from "../../../operator/types/restore/etcd-restore.ts";
-import type {
-  EtcdBackupSchedule,
-  EtcdBackupScheduleSpecInput,
-} from "../../../operator/types/backup/etcd-backup-schedule.ts";
-import { ETCD_BACKUP_SCHEDULE_SPEC } from "../../../operator/types/backup/etcd-backup-schedule.ts";
-import type { EtcdBackup, EtcdBackupSpecInput } from "../../../operator/types/backup/etcd-backup.ts";
-import { ETCD_BACKUP_SPEC } from "../../../operator/types/backup/etcd-backup.ts";
-import type { EtcdBackupStore, EtcdBackupStoreSpecInput } from "../../../operator/types/store/etcd-backup-store.ts";
-import { ETCD_BACKUP_STORE_SPEC } from "../../../operator/types/store/etcd-backup-store.ts";
-import type { EtcdCluster } from "../../../operator/types/cluster/etcd-cluster.ts";
-import type { EtcdClusterSpecInput } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { ETCD_CLUSTER_SPEC } from "../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { ETCD_USER_SPEC, type EtcdUser, type EtcdUserSpecInput } from "../../../operator/types/user/etcd-user.ts";
-import { API_VERSION } from "../../../operator/types/kind.ts";
-import { withDefaults } from "../../../operator/types/schema/schema-defaults.ts";
+import type { EtcdRestore, EtcdRestoreSpecInput } from "#/operator/types/restore/etcd-restore.ts";
+import { ETCD_RESTORE_SPEC } from "#/operator/types/restore/etcd-restore.ts";
+import type { EtcdBackupSchedule, EtcdBackupScheduleSpecInput } from "#/operator/types/backup/etcd-backup-schedule.ts";
+import { ETCD_BACKUP_SCHEDULE_SPEC } from "#/operator/types/backup/etcd-backup-schedule.ts";
+import type { EtcdBackup, EtcdBackupSpecInput } from "#/operator/types/backup/etcd-backup.ts";
+import { ETCD_BACKUP_SPEC } from "#/operator/types/backup/etcd-backup.ts";
+import type { EtcdBackupStore, EtcdBackupStoreSpecInput } from "#/operator/types/store/etcd-backup-store.ts";
+import { ETCD_BACKUP_STORE_SPEC } from "#/operator/types/store/etcd-backup-store.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { ETCD_CLUSTER_SPEC } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { ETCD_USER_SPEC, type EtcdUser, type EtcdUserSpecInput } from "#/operator/types/user/etcd-user.ts";
+import { API_VERSION } from "#/operator/types/kind.ts";
+import { withDefaults } from "#/operator/types/schema/schema-defaults.ts";
 
 /** Builds an EtcdCluster with the given spec and its defaults, as the API server returns it. */
 export function etcdCluster(spec: EtcdClusterSpecInput = {}, name = "x"): EtcdCluster {

@@ -1,4 +1,4 @@
-import type { Platform } from "../../../operator/resources/platform.ts";
+import type { Platform } from "#/operator/resources/platform.ts";
 
 /** The platform settings of an example operator installation. */
 export const PLATFORM: Platform = {

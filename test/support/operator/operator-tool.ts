@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { join } from "node:path";
-import { parseJobResult, type JobResult } from "../../../operator/types/jobs/job-result.ts";
+import { parseJobResult, type JobResult } from "#/operator/types/jobs/job-result.ts";
 import { processMemory, type ProcessMemory } from "../processes/process-stats.ts";
 
 const SAMPLE_MS = 20;

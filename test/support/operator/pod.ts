@@ -1,7 +1,7 @@
 import { join } from "node:path";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import type { IdentityResponse } from "../../../server/process/operator-endpoints/phase.ts";
-import type { MemberStep } from "../../../server/process/pod/member-run.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { IdentityResponse } from "#/server/process/operator-endpoints/phase.ts";
+import type { MemberStep } from "#/server/process/pod/member-run.ts";
 import { ClusterMember } from "../members/cluster.ts";
 import { freePorts } from "../network/free-ports.ts";
 import { waitUntil } from "../time/wait-until.ts";

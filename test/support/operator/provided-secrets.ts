@@ -1,9 +1,9 @@
-import { secretData } from "../../../operator/certificates/secret-data.ts";
+import { secretData } from "#/operator/certificates/secret-data.ts";
 import {
   issueCertificate,
   type CertificateRequest,
   type IssuedCertificate,
-} from "../../../server/security/x509/issue-certificate.ts";
+} from "#/server/security/x509/issue-certificate.ts";
 
 const DAY_MS = 86_400_000;
 

@@ -1,9 +1,9 @@
 import { appendFileSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { must } from "../../../server/lib/base/assert.ts";
-import { LeveldbCursor } from "../../../server/storage/leveldb/leveldb-cursor.ts";
-import { encodeLogRecord, LOG_BLOCK_BYTES } from "../../../server/storage/leveldb/leveldb-log.ts";
-import { readManifest } from "../../../server/storage/leveldb/leveldb-manifest.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { LeveldbCursor } from "#/server/storage/leveldb/leveldb-cursor.ts";
+import { encodeLogRecord, LOG_BLOCK_BYTES } from "#/server/storage/leveldb/leveldb-log.ts";
+import { readManifest } from "#/server/storage/leveldb/leveldb-manifest.ts";
 
 /** The tags of db/version_edit.cc. */
 export const EditTag = { log: 2, nextFile: 3, lastSequence: 4, pointer: 5, deleted: 6, added: 7, previousLog: 9 };

@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { bucketRange } from "../../../server/storage/backend/buckets.ts";
-import { openDiskStore } from "../../../server/storage/store/open-store.ts";
+import { bucketRange } from "#/server/storage/backend/buckets.ts";
+import { openDiskStore } from "#/server/storage/store/open-store.ts";
 
 const SLICE_BYTES = 1 << 20;
 

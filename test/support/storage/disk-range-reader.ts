@@ -1,5 +1,5 @@
-import type { Disk } from "../../../server/lib/ports/disk.ts";
-import type { FileRange, RangeReader } from "../../../server/lib/ports/range-reader.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import type { FileRange, RangeReader } from "#/server/lib/ports/range-reader.ts";
 
 /**
  * A range reader on any `Disk`. It opens the file for every range, so a read fails as soon as its file has been

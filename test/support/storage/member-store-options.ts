@@ -1,5 +1,5 @@
-import type { ReservedSpace } from "../../../server/storage/disk/reserved-space.ts";
-import type { MemberStoreOptions } from "../../../server/storage/leveldb/leveldown-store.ts";
+import type { ReservedSpace } from "#/server/storage/disk/reserved-space.ts";
+import type { MemberStoreOptions } from "#/server/storage/leveldb/leveldown-store.ts";
 
 /** Returns the options of a member's store, with a reserve that holds nothing and a log that is kept in `lines`. */
 export function memberStoreOptions(overrides: Partial<MemberStoreOptions> = {}) {

@@ -1,6 +1,6 @@
-import { byteString, bytesOf } from "../../../server/lib/base/byte-string.ts";
-import { SortedMap } from "../../../server/lib/base/sorted-map.ts";
-import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../server/storage/backend/store.ts";
+import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
+import { SortedMap } from "#/server/lib/base/sorted-map.ts";
+import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
 
 /**
  * An in-memory store for tests and simulations. Writes are visible immediately. A scan sees the rows that existed when

@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { type Entry, EntryType, type Message, MessageType } from "../../../server/lib/proto/raft-message.ts";
+import { type Entry, EntryType, type Message, MessageType } from "#/server/lib/proto/raft-message.ts";
 
 /** Generators for any raftpb value that our types allow, for round-trip tests. */
 export const anyId = fc.oneof(fc.bigInt({ min: 0n, max: 300n }), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }));

@@ -1,5 +1,5 @@
-import { callLeveldown, openDatabase } from "../../../server/storage/leveldown/leveldown-database.ts";
-import { storeOptions } from "../../../server/storage/leveldb/store-options.ts";
+import { callLeveldown, openDatabase } from "#/server/storage/leveldown/leveldown-database.ts";
+import { storeOptions } from "#/server/storage/leveldb/store-options.ts";
 
 /** Makes LevelDB compact all tables of a closed store, as its own background work does sooner or later. */
 export async function rewriteTables(folder: string): Promise<void> {

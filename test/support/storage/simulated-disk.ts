@@ -1,7 +1,7 @@
-import { concatBytes } from "../../../server/lib/base/bytes.ts";
-import type { Random } from "../../../server/lib/base/prng.ts";
-import type { Disk, DiskFile, DiskLock } from "../../../server/lib/ports/disk.ts";
-import { DiskError } from "../../../server/lib/ports/disk-error.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import type { Disk, DiskFile, DiskLock } from "#/server/lib/ports/disk.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
 
 /** The unit that a real disk writes atomically. */
 const SECTOR_BYTES = 512;

@@ -1,4 +1,4 @@
-import type { SnapshotRow } from "../../../server/storage/snapshot/snapshot-file.ts";
+import type { SnapshotRow } from "#/server/storage/snapshot/snapshot-file.ts";
 
 /** Every bucket of etcd 3.6. */
 export const ETCD_BUCKETS: readonly string[] = [

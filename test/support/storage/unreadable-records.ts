@@ -1,14 +1,14 @@
-import { damageOfRow } from "../../../server/storage/backend/damaged-rows.ts";
-import { decodeRevision } from "../../../server/storage/backend/revision.ts";
-import { KEY_PREFIX } from "../../../server/storage/backend/buckets.ts";
-import { storeMethods } from "../../../server/storage/backend/store-methods.ts";
-import type { Store } from "../../../server/storage/backend/store.ts";
-import type { Revision } from "../../../server/lib/base/ids.ts";
-import { Pins } from "../../../server/lib/base/pins.ts";
-import type { Replica } from "../../../server/member/data-dir/replica.ts";
-import { DamageError } from "../../../server/lib/ports/damage-error.ts";
-import type { PeerCalls } from "../../../server/lib/ports/network.ts";
-import { RecordSource } from "../../../server/member/tasks/store/record-source.ts";
+import { damageOfRow } from "#/server/storage/backend/damaged-rows.ts";
+import { decodeRevision } from "#/server/storage/backend/revision.ts";
+import { KEY_PREFIX } from "#/server/storage/backend/buckets.ts";
+import { storeMethods } from "#/server/storage/backend/store-methods.ts";
+import type { Store } from "#/server/storage/backend/store.ts";
+import type { Revision } from "#/server/lib/base/ids.ts";
+import { Pins } from "#/server/lib/base/pins.ts";
+import type { Replica } from "#/server/member/data-dir/replica.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import type { PeerCalls } from "#/server/lib/ports/network.ts";
+import { RecordSource } from "#/server/member/tasks/store/record-source.ts";
 
 /** Returns a view of a store in which every lookup and every batch of a scan fails if it has one of these revisions. */
 export function withUnreadableRecords(store: Store, revisions: readonly Revision[], expectedCrc?: number): Store {

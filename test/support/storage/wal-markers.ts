@@ -1,6 +1,6 @@
-import type { Disk } from "../../../server/lib/ports/disk.ts";
-import type { WalSnapshot } from "../../../server/storage/wal/record.ts";
-import { readWal } from "../../../server/storage/wal/wal-contents.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import type { WalSnapshot } from "#/server/storage/wal/record.ts";
+import { readWal } from "#/server/storage/wal/wal-contents.ts";
 
 /**
  * Returns the snapshot markers in a WAL, oldest first. A marker is the WAL record that notes a snapshot's index and

@@ -1,7 +1,7 @@
-import { EntryType } from "../../../server/lib/proto/raft-message.ts";
-import type { Disk } from "../../../server/lib/ports/disk.ts";
-import type { WalContents } from "../../../server/storage/wal/wal-contents.ts";
-import { Wal } from "../../../server/storage/wal/wal.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import type { WalContents } from "#/server/storage/wal/wal-contents.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
 
 /** Writes the same log that `wal-go write` creates with etcd's package. See test/external/server/storage/wal-go/main.go. */
 export async function writeSampleLog(disk: Disk, folder: string, segmentBytes: number, count: number): Promise<void> {

@@ -1,8 +1,8 @@
-import type { Disk } from "../../../server/lib/ports/disk.ts";
-import { databaseChunks, layOutDatabase, type RowBatches } from "../../../server/storage/snapshot/database-stream.ts";
-import { reservedLayout } from "../../../server/storage/snapshot/reserved-layout.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import { databaseChunks, layOutDatabase, type RowBatches } from "#/server/storage/snapshot/database-stream.ts";
+import { reservedLayout } from "#/server/storage/snapshot/reserved-layout.ts";
 import { gather, slicesOf } from "./snapshot-rows.ts";
-import { hashFilePrefix } from "../../../server/storage/snapshot/snapshot-file.ts";
+import { hashFilePrefix } from "#/server/storage/snapshot/snapshot-file.ts";
 
 /**
  * Writes a bbolt database to a new file, with the same bytes that a client would receive as a snapshot. `slices` must

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from "../../../server/lib/ports/clock.ts";
+import type { Clock, Timer } from "#/server/lib/ports/clock.ts";
 
 interface PendingTimer {
   dueMs: number;

@@ -1,4 +1,4 @@
-import type { Timing } from "../../../server/client/timing.ts";
+import type { Timing } from "#/server/client/timing.ts";
 
 interface Sleeper {
   readonly dueMs: number;

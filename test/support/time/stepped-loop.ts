@@ -1,4 +1,4 @@
-import type { LoopClock } from "../../../server/lib/ports/clock.ts";
+import type { LoopClock } from "#/server/lib/ports/clock.ts";
 
 /** An event loop whose time and iterations advance only under the test's control. */
 export class SteppedLoop implements LoopClock {

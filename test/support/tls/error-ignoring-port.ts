@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer, type AddressInfo } from "node:net";
 import { onTestFinished } from "vitest";
-import { ServerTls, type TlsFiles } from "../../../server/security/tls/tls-files.ts";
+import { ServerTls, type TlsFiles } from "#/server/security/tls/tls-files.ts";
 import { silentLogger } from "../network/peer-member.ts";
 
 /**

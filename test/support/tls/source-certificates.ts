@@ -1,5 +1,5 @@
-import { secretData } from "../../../operator/certificates/secret-data.ts";
-import { issueCertificate } from "../../../server/security/x509/issue-certificate.ts";
+import { secretData } from "#/operator/certificates/secret-data.ts";
+import { issueCertificate } from "#/server/security/x509/issue-certificate.ts";
 
 const DAY_MS = 86_400_000;
 const validFor = (days) => ({

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import type { TlsOptions, TLSSocket } from "node:tls";
 import { onTestFinished } from "vitest";
-import { SharedListener } from "../../../server/api/grpc/listener/shared-listener.ts";
-import { ServerTls, type TlsConnect, type TlsFiles } from "../../../server/security/tls/tls-files.ts";
-import { SocketAccounts } from "../../../server/api/grpc/listener/socket-accounts.ts";
-import { IoThread } from "../../../server/process/io-threads/io-thread.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { ServerTls, type TlsConnect, type TlsFiles } from "#/server/security/tls/tls-files.ts";
+import { SocketAccounts } from "#/server/api/grpc/listener/socket-accounts.ts";
+import { IoThread } from "#/server/process/io-threads/io-thread.ts";
 import type { CertificateFiles } from "./certificates.ts";
 import { silentLogger } from "../network/peer-member.ts";
 import { strictGuard } from "../harness/strict-guard.ts";

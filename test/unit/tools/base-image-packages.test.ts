@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { BASE_IMAGE_PACKAGES, requirePackages } from "../../../tools/kubernetes/packages.ts";
+import { BASE_IMAGE_PACKAGES, requirePackages } from "#/tools/kubernetes/packages.ts";
 
 // Like GitHub's Ubuntu runner once it has the programs, this machine lacks Debian's keys.
 vi.mock("node:fs", () => ({ existsSync: (path: string) => !path.startsWith("/usr/share/keyrings/debian-") }));

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { BarChart } from "../../../tools/pictures/bar-chart-spec.ts";
-import { isDrawingOf, withStamp } from "../../../tools/pictures/chart-stamp.ts";
-import { figureText, reportRows } from "../../../tools/pictures/stored-report.ts";
+import type { BarChart } from "#/tools/pictures/bar-chart-spec.ts";
+import { isDrawingOf, withStamp } from "#/tools/pictures/chart-stamp.ts";
+import { figureText, reportRows } from "#/tools/pictures/stored-report.ts";
 
 const rows = reportRows(`
 ## One client

@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bundledPackages } from "../../../tools/build/bundled-packages.ts";
-import { thirdPartyLicenses } from "../../../tools/build/third-party-licenses.ts";
-import { unbundledImports } from "../../../tools/build/unbundled-imports.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { bundledPackages } from "#/tools/build/bundled-packages.ts";
+import { thirdPartyLicenses } from "#/tools/build/third-party-licenses.ts";
+import { unbundledImports } from "#/tools/build/unbundled-imports.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** Writes a package below another one, and returns the path of its module. */
 function writePackage(manifest: object, files: Record<string, string> = {}): string {

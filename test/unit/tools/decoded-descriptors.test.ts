@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { compileFunction } from "node:vm";
 import { rolldown } from "rolldown";
 import { expect, test } from "vitest";
-import { DECODED_DESCRIPTORS } from "../../../tools/build/decoded-descriptors.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
+import { DECODED_DESCRIPTORS } from "#/tools/build/decoded-descriptors.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 const FOLDER = join(repositoryRoot, "server/lib/proto/gen");
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { chooseHost, type HostChoiceInputs } from "../../../tools/demo/choose-host.ts";
+import { chooseHost, type HostChoiceInputs } from "#/tools/demo/choose-host.ts";
 
 const ALL_AVAILABLE: HostChoiceInputs = {
   requested: undefined,

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Narrator } from "../../../tools/demo/narrator.ts";
+import { Narrator } from "#/tools/demo/narrator.ts";
 
 const ERASE = "\u001B[0K";
 

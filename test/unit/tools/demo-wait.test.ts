@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { waitForObject } from "../../../tools/demo/wait-for-object.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { waitForObject } from "#/tools/demo/wait-for-object.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("the demo waits until a deleted pod has been created again", async () => {
   const calls = join(tempFolder(), "calls");

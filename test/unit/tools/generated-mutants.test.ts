@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { drawSample, mutantsOf, overlap } from "../../simulation/mutants/generated/draw-sample.ts";
-import { findSites } from "../../simulation/mutants/generated/find-sites.ts";
-import { Judge } from "../../simulation/mutants/generated/judge.ts";
-import { probeEdits } from "../../simulation/mutants/generated/probe-edits.ts";
-import { applyEdits } from "../../simulation/mutants/source-copy.ts";
+import { drawSample, mutantsOf, overlap } from "#/test/simulation/mutants/generated/draw-sample.ts";
+import { findSites } from "#/test/simulation/mutants/generated/find-sites.ts";
+import { Judge } from "#/test/simulation/mutants/generated/judge.ts";
+import { probeEdits } from "#/test/simulation/mutants/generated/probe-edits.ts";
+import { applyEdits } from "#/test/simulation/mutants/source-copy.ts";
 
 const FILE = "server/consensus/raft/a.ts";
 

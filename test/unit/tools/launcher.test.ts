@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { PINS } from "../../../tools/pins.ts";
+import { PINS } from "#/tools/pins.ts";
 import {
   directLauncher,
   LAUNCHER_ENVIRONMENT,
@@ -10,11 +10,11 @@ import {
   NODE_FLAGS,
   OPERATOR_NODE_FLAGS,
   writeLaunchers,
-} from "../../../tools/build/launcher.ts";
-import { NODE_PACKAGES, NODE_VERSION, OLDEST_NODE } from "../../../tools/build/pinned-node.ts";
-import { parseBaseImage } from "../../../tools/release/pinned-base.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
-import { standInPrograms } from "../../support/processes/stand-in-programs.ts";
+} from "#/tools/build/launcher.ts";
+import { NODE_PACKAGES, NODE_VERSION, OLDEST_NODE } from "#/tools/build/pinned-node.ts";
+import { parseBaseImage } from "#/tools/release/pinned-base.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
 
 /** Linux before 5.1 reads only this many bytes of a script's first line. */
 const MAX_SHEBANG_BYTES = 127;

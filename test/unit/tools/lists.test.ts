@@ -3,12 +3,12 @@ import { cpSync, globSync, readFileSync, symlinkSync, writeFileSync } from "node
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { readMeasuredSeconds } from "../../../tools/verify/measured-seconds.ts";
-import { commandOf } from "../../../tools/verify/step.ts";
-import { RELEASE_ONLY } from "../../../tools/verify/steps/release.ts";
-import { resultNames, LISTS } from "../../../tools/verify/lists.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { readMeasuredSeconds } from "#/tools/verify/measured-seconds.ts";
+import { commandOf } from "#/tools/verify/step.ts";
+import { RELEASE_ONLY } from "#/tools/verify/steps/release.ts";
+import { resultNames, LISTS } from "#/tools/verify/lists.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** GitHub's limit for one matrix. */
 const MAX_JOBS = 256;

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { mutate } from "../../simulation/mutants/mutant.ts";
-import { MUTANTS } from "../../simulation/mutants/mutants.ts";
-import { outcomeOf } from "../../simulation/mutants/test-outcome.ts";
+import { mutate } from "#/test/simulation/mutants/mutant.ts";
+import { MUTANTS } from "#/test/simulation/mutants/mutants.ts";
+import { outcomeOf } from "#/test/simulation/mutants/test-outcome.ts";
 
 test("every mutant changes its file in exactly one place, and names tests that exist", () => {
   for (const mutant of MUTANTS) {

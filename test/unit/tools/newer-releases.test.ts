@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { kubernetesModule, NEWEST_KUBERNETES_MINOR } from "../../../tools/kubernetes/binaries.ts";
-import { selectEtcdRelease } from "../../../tools/programs/etcd-binaries.ts";
+import { kubernetesModule, NEWEST_KUBERNETES_MINOR } from "#/tools/kubernetes/binaries.ts";
+import { selectEtcdRelease } from "#/tools/programs/etcd-binaries.ts";
 
 test("a Kubernetes that is newer than the pinned ones comes from its first release, and not from conda-forge", () => {
   const minor = `1.${String(Number(NEWEST_KUBERNETES_MINOR.slice(2)) + 1)}`;

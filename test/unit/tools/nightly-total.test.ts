@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { readMeasuredSeconds } from "../../../tools/verify/measured-seconds.ts";
-import { resultNames, LISTS } from "../../../tools/verify/lists.ts";
+import { readMeasuredSeconds } from "#/tools/verify/measured-seconds.ts";
+import { resultNames, LISTS } from "#/tools/verify/lists.ts";
 
 const measured = readMeasuredSeconds();
 const names = LISTS.nightly.flatMap(resultNames);

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { KUBERNETES_MINORS, NEWEST_KUBERNETES_MINOR } from "../../../tools/kubernetes/binaries.ts";
-import { repositoryRoot } from "../../../tools/repository-root.ts";
-import { OLDEST_KUBERNETES } from "../../support/kubernetes/oldest-kubernetes.ts";
+import { KUBERNETES_MINORS, NEWEST_KUBERNETES_MINOR } from "#/tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { OLDEST_KUBERNETES } from "#/test/support/kubernetes/oldest-kubernetes.ts";
 
 test.each(["README.md", "charts/kvorum/README.md", "docs/operator/install.md"])(
   "%s states the same minimum Kubernetes version as the chart, which CI tests",

@@ -1,9 +1,9 @@
 import { marked } from "marked";
 import { expect, test } from "vitest";
-import { KINDS } from "../../../operator/types/custom-resource-definition.ts";
-import { kindPage } from "../../../tools/reference/kind-page.ts";
-import { LINKED_TYPES, linkedType } from "../../../tools/reference/linked-types.ts";
-import { prose } from "../../../tools/reference/markdown.ts";
+import { KINDS } from "#/operator/types/custom-resource-definition.ts";
+import { kindPage } from "#/tools/reference/kind-page.ts";
+import { LINKED_TYPES, linkedType } from "#/tools/reference/linked-types.ts";
+import { prose } from "#/tools/reference/markdown.ts";
 
 /** Returns the path and the schema of every field, except for the fields inside a linked type. */
 function fieldsOf(kind, schema, prefix = "") {

@@ -2,14 +2,14 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { parseAllDocuments } from "yaml";
-import { imageSbom } from "../../../tools/release/image-sbom.ts";
-import { parseBaseImage, isPinned, pinBaseImage } from "../../../tools/release/pinned-base.ts";
-import { allCrds, checksums } from "../../../tools/release/release-files.ts";
-import { releaseNotes } from "../../../tools/release/release-notes.ts";
-import { validateRelease } from "../../../tools/release/release.ts";
-import { declaredVersions } from "../../../tools/release/declared-versions.ts";
-import type { Spdx } from "../../../tools/release/sbom.ts";
-import { tempFolder } from "../../support/harness/temp-folder.ts";
+import { imageSbom } from "#/tools/release/image-sbom.ts";
+import { parseBaseImage, isPinned, pinBaseImage } from "#/tools/release/pinned-base.ts";
+import { allCrds, checksums } from "#/tools/release/release-files.ts";
+import { releaseNotes } from "#/tools/release/release-notes.ts";
+import { validateRelease } from "#/tools/release/release.ts";
+import { declaredVersions } from "#/tools/release/declared-versions.ts";
+import type { Spdx } from "#/tools/release/sbom.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const REQUEST = { repository: "owner/name", image: "registry.example:5000/team/kvorum" };
 const CHANGELOG = `# Changelog

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseSearchResult } from "../../external/server/consensus/models/search-result.ts";
+import { parseSearchResult } from "#/test/external/server/consensus/models/search-result.ts";
 
 const summary = (errors: number) =>
   `State-vector 108 byte, depth reached 9, errors: ${errors}\n  4314 states, stored\n`;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { FAULT_CLIENTS } from "../../../tools/pictures/main-faults.ts";
-import { storedRows } from "../../../tools/pictures/stored-report.ts";
-import { figureTable, RATIO } from "../../../tools/sections/figure-table.ts";
-import { readmeSection } from "../../../tools/sections/readme-section.ts";
+import { FAULT_CLIENTS } from "#/tools/pictures/main-faults.ts";
+import { storedRows } from "#/tools/pictures/stored-report.ts";
+import { figureTable, RATIO } from "#/tools/sections/figure-table.ts";
+import { readmeSection } from "#/tools/sections/readme-section.ts";
 
 const cellsOf = (table) => table.split("\n")[2].slice(2, -2).split(" | ");
 const TOTAL = { corner: "Phase", report: "control-plane", rows: { Total: { subject: "total" } } };

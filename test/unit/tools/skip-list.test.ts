@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseSkipList, skipRegex, skipsWithoutReason } from "../../../tools/etcd-suites/skip-list.ts";
+import { parseSkipList, skipRegex, skipsWithoutReason } from "#/tools/etcd-suites/skip-list.ts";
 
 test("parses a pattern and a reason from each line of a skip list", () => {
   const list = parseSkipList("# of the machine\n^TestA$ needs a failpoint\n\nTestB/^two$   reads bbolt\n");

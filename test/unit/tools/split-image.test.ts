@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { splitImage } from "../../../tools/demo/target.ts";
+import { splitImage } from "#/tools/demo/target.ts";
 
 test.each([
   ["example.com:5000/kvorum:dev", "example.com:5000/kvorum", "dev"],

@@ -1,10 +1,10 @@
 import { existsSync, globSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { describeUnmetNeeds } from "../../../tools/verify/needs.ts";
-import { resolvePath, stepOfFile } from "../../../tools/verify/resolve-path.ts";
-import { describeTotal, stepsTable } from "../../../tools/verify/steps-table.ts";
-import { listLongerFiles, listUnitFiles, matchesFilter } from "../../../tools/verify/test-files.ts";
-import { findStep, STEPS, LISTS } from "../../../tools/verify/lists.ts";
+import { describeUnmetNeeds } from "#/tools/verify/needs.ts";
+import { resolvePath, stepOfFile } from "#/tools/verify/resolve-path.ts";
+import { describeTotal, stepsTable } from "#/tools/verify/steps-table.ts";
+import { listLongerFiles, listUnitFiles, matchesFilter } from "#/tools/verify/test-files.ts";
+import { findStep, STEPS, LISTS } from "#/tools/verify/lists.ts";
 
 const longerFiles = listLongerFiles();
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseSuiteOutcomes } from "../../../tools/etcd-suites/suite-outcomes.ts";
+import { parseSuiteOutcomes } from "#/tools/etcd-suites/suite-outcomes.ts";
 
 const line = (Test: string | undefined, Action: string): string => JSON.stringify({ Test, Action });
 

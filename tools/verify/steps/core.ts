@@ -13,6 +13,9 @@ const PROCESS_FILES = [
   "test/integration/server/api/services/impaired-member",
   "test/integration/server/api/services/io-threads",
   "test/integration/server/process/start/wiped-data-dirs",
+  "test/integration/server/cli/dev",
+  "test/integration/operator/cli/",
+  "test/integration/tools/",
 ];
 
 /** These need only etcd 3.6, because a cold run has to build each release. */

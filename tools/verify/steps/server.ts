@@ -27,7 +27,7 @@ export const SERVER_STEPS: readonly Step[] = [
     "processes",
     "Real members and commands on loopback",
     PROCESS_NEEDS,
-    withoutEtcd(testFiles("test/integration/server/", "test/integration/operator/", "test/integration/promises/")),
+    withoutEtcd(testFiles(...["server", "operator", "promises", "tools"].map((name) => `test/integration/${name}/`))),
   ),
   step(
     "permits",

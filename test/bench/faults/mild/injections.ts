@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { CpuQuota } from "../../../support/faults/cpu-cgroup.ts";
-import type { FaultMachines } from "../../../support/faults/fault-machines.ts";
-import type { Direction } from "../../../support/faults/routed-network.ts";
-import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
+import type { CpuQuota } from "#/test/support/faults/cpu-cgroup.ts";
+import type { FaultMachines } from "#/test/support/faults/fault-machines.ts";
+import type { Direction } from "#/test/support/faults/routed-network.ts";
+import { startAll, type ClusterMember } from "#/test/support/members/cluster.ts";
 import { monotonicMs } from "../workload.ts";
 import { ELECTION_TIMEOUT_MS } from "./workload.ts";
 

@@ -1,4 +1,4 @@
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { ASSERTIONS, shortRounds, type AssertionName, type Evidence } from "./assertions.ts";
 import type { MildCase } from "./cases.ts";
 import { callHistory, ofKind } from "./observations.ts";

@@ -1,4 +1,4 @@
-import { markdownTable } from "../../shared/table.ts";
+import { markdownTable } from "#/test/bench/shared/table.ts";
 import type { MildCase } from "./cases.ts";
 import type { Finding } from "./judge.ts";
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Auth, KV, Lease } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { hashAgreement } from "../../../support/clients/hash-agreement.ts";
-import type { ClusterMember } from "../../../support/members/cluster.ts";
-import { agreedLeader, makeLeader } from "../../../support/members/leadership.ts";
+import { Auth, KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader, makeLeader } from "#/test/support/members/leadership.ts";
 import { hasPassed } from "../history.ts";
 import { RecordingProgram } from "../recording-program.ts";
 import type { Testbed } from "../run-fault.ts";

@@ -6,10 +6,10 @@ import {
   put,
   read,
   type MemberFixture,
-} from "../../../external/server/api/proxy/leasing-fixture.ts";
-import type { Implementation, RunningProxy } from "../../../support/members/running-proxy.ts";
-import { forAll } from "../../../support/harness/lifetime.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+} from "#/test/external/server/api/proxy/leasing-fixture.ts";
+import type { Implementation, RunningProxy } from "#/test/support/members/running-proxy.ts";
+import { forAll } from "#/test/support/harness/lifetime.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 
 /**
  * Pairs of leasing proxy implementations. A leasing proxy caches a key while it owns that key through a lease. The

@@ -1,10 +1,10 @@
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../server/client/client.ts";
-import { KeySpace } from "../../../../server/client/key-space.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { startProxy } from "../../../support/members/running-proxy.ts";
-import { startEtcd } from "../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { KeySpace } from "#/server/client/key-space.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
+import { startEtcd } from "#/test/support/members/start-members.ts";
 
 /**
  * Starts a proxy that acts like a Service. After `losePower`, its open connections go silent, and so does the next new

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Fifo } from "../../../../server/lib/base/fifo.ts";
-import { IdMap } from "../../../../server/lib/base/id-map.ts";
-import { LargeMap } from "../../../../server/lib/base/large-map.ts";
-import { cpuMsOf } from "../../../support/time/cpu-time.ts";
+import { Fifo } from "#/server/lib/base/fifo.ts";
+import { IdMap } from "#/server/lib/base/id-map.ts";
+import { LargeMap } from "#/server/lib/base/large-map.ts";
+import { cpuMsOf } from "#/test/support/time/cpu-time.ts";
 
 const LONG_PREFIX = "a".repeat(16_384);
 

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { seriesValue } from "../../../../operator/types/metrics-text.ts";
-import { Lease } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { fillKeys } from "../../../support/clients/fill-keys.ts";
-import { WriteLoad } from "../../../support/clients/write-load.ts";
-import { checkFigure } from "../../../support/harness/check-figure.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { startCluster } from "../../../support/members/start-members.ts";
-import { eventLoopDelay } from "../../../support/metrics/event-loop-delay.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { checkFigure } from "#/test/support/harness/check-figure.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { eventLoopDelay } from "#/test/support/metrics/event-loop-delay.ts";
 
 /** Half of the default election timeout. */
 const MAX_PAUSE_MS = 500;

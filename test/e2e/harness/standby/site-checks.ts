@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { etcdctlAsRoot } from "../run-plugin.ts";
 
 /** Long enough for an operator to do what it must not. */

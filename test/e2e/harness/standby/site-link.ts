@@ -1,9 +1,9 @@
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { addresses, firstNode, linkName } from "../../../../tools/kubernetes/layout.ts";
-import { runInMachine } from "../../../../tools/kubernetes/machine.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { addresses, firstNode, linkName } from "#/tools/kubernetes/layout.ts";
+import { runInMachine } from "#/tools/kubernetes/machine.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 export const ONE_WAY_MS = 20;
 /** The addresses of the load balancers, on the host's link to the node. */

@@ -1,11 +1,11 @@
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { ControlPlaneProgram } from "../../../external/server/api/control-plane/control-plane-program.ts";
-import { ElectedController } from "../../../external/server/api/control-plane/elected-controller.ts";
-import { logCounts } from "../../../external/server/api/control-plane/log-counts.ts";
-import { ResourceWatcher } from "../../../external/server/api/control-plane/resource-watcher.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { ControlPlaneProgram } from "#/test/external/server/api/control-plane/control-plane-program.ts";
+import { ElectedController } from "#/test/external/server/api/control-plane/elected-controller.ts";
+import { logCounts } from "#/test/external/server/api/control-plane/log-counts.ts";
+import { ResourceWatcher } from "#/test/external/server/api/control-plane/resource-watcher.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { startApiServerOn } from "../start-api-server-on.ts";
 import { ONE_WAY_MS } from "./site-link.ts";
 import { writeDuring } from "./write-during.ts";

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { volumesFolder } from "../../../../tools/kubernetes/cluster.ts";
+import { volumesFolder } from "#/tools/kubernetes/cluster.ts";
 
 const copy = (from, to) => execFileSync("cp", ["--archive", `${from}/.`, to]);
 

@@ -1,10 +1,10 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { debianPrometheus } from "../../../../tools/programs/debian-prometheus.ts";
-import { mixinBinaries } from "../../../../tools/programs/mixin-binaries.ts";
-import { suiteCommand } from "../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../support/harness/verdicts.ts";
+import { debianPrometheus } from "#/tools/programs/debian-prometheus.ts";
+import { mixinBinaries } from "#/tools/programs/mixin-binaries.ts";
+import { suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { checkRules } from "./check-rules.ts";
 import { checkScraped } from "./check-scraped.ts";
 import { renderedChart } from "./rendered-chart.ts";

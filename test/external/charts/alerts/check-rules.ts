@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { CLUSTER_REASONS } from "../../../../operator/types/cluster/condition-reason.ts";
-import { promtoolError } from "../../../support/metrics/prometheus.ts";
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
+import { CLUSTER_REASONS } from "#/operator/types/cluster/condition-reason.ts";
+import { promtoolError } from "#/test/support/metrics/prometheus.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { renderedChart, type RenderedChart, type Rule } from "./rendered-chart.ts";
 import { CASES, HEALTHY, MINUTES, type RuleCase } from "./rule-cases.ts";
 

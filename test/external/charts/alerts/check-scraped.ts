@@ -1,24 +1,19 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../../../../server/client/client.ts";
-import { OPERATOR_NODE_FLAGS } from "../../../../tools/build/launcher.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { NAMESPACE } from "../../../simulation/operator/controllers/stored-objects.ts";
-import { Cluster } from "../../../support/members/cluster.ts";
-import { bytes } from "../../../support/clients/etcd-client.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import {
-  BUCKET,
-  etcdBackupSchedule,
-  etcdBackupStore,
-  etcdCluster,
-} from "../../../support/operator/operator-objects.ts";
-import { expressionsIn, needsStandby, Prometheus, selectorsOf } from "../../../support/metrics/prometheus.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
-import { SimulatedKubernetes } from "../../../integration/operator/operator-idle/simulated-kubernetes.ts";
+import { Client } from "#/server/client/client.ts";
+import { OPERATOR_NODE_FLAGS } from "#/tools/build/launcher.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { NAMESPACE } from "#/test/simulation/operator/controllers/stored-objects.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { BUCKET, etcdBackupSchedule, etcdBackupStore, etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { expressionsIn, needsStandby, Prometheus, selectorsOf } from "#/test/support/metrics/prometheus.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { SimulatedKubernetes } from "#/test/integration/operator/operator-idle/simulated-kubernetes.ts";
 import type { Endpoint, RenderedChart } from "./rendered-chart.ts";
 
 const CLUSTER_NAME = "x";

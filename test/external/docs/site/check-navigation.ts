@@ -1,4 +1,4 @@
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { PHONE, screenshot, visit, type SiteBrowser } from "./site-browser.ts";
 
 const WAYS_IN = ["docs/quickstart.md", "docs/server/replace-etcd.md", "docs/package.md"];

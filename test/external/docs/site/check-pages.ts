@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { siteContent } from "../../../../tools/site/site-content.ts";
-import { manualPages } from "../../../support/docs/manual.ts";
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
+import { siteContent } from "#/tools/site/site-content.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { PHONE, visit, type SiteBrowser } from "./site-browser.ts";
 
 type ShownPage = ReturnType<typeof inspectPage>;

@@ -1,6 +1,6 @@
 import { slug } from "github-slugger";
-import { SYMPTOMS, TROUBLESHOOTING_PAGE } from "../../../support/docs/troubleshooting-page.ts";
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
+import { SYMPTOMS, TROUBLESHOOTING_PAGE } from "#/test/support/docs/troubleshooting-page.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { DESKTOP, screenshot, visit, type SiteBrowser } from "./site-browser.ts";
 
 /** A reader sees this many results without scrolling. */

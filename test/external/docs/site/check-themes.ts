@@ -1,7 +1,7 @@
 import { posix } from "node:path";
-import { FIRST_PAGE } from "../../../../tools/site/page-paths.ts";
-import { manualPages } from "../../../support/docs/manual.ts";
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
+import { FIRST_PAGE } from "#/tools/site/page-paths.ts";
+import { manualPages } from "#/test/support/docs/manual.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { DESKTOP, PHONE, screenshot, visit, type SiteBrowser } from "./site-browser.ts";
 
 /** The share of full brightness that divides dark from light. */

@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
-import { buildFolder } from "../../../../tools/site/build-folders.ts";
-import { importSitePackage } from "../../../../tools/site/install.ts";
-import { sitePath } from "../../../../tools/site/page-paths.ts";
+import { buildFolder } from "#/tools/site/build-folders.ts";
+import { importSitePackage } from "#/tools/site/install.ts";
+import { sitePath } from "#/tools/site/page-paths.ts";
 
 export const SCREENSHOTS_FOLDER: string = join(buildFolder, "screenshots");
 export const PHONE = { width: 360, height: 740 } as const;

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
-import { details } from "../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
+import { details } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 import { shell, type Reader } from "./reader.ts";
 
 export const DEADLINE = "context deadline exceeded, or connection refused";

@@ -1,8 +1,8 @@
 import { readFileSync, rmSync } from "node:fs";
-import { MAX_QUEUED_PROPOSALS } from "../../../../server/member/tasks/proposals.ts";
-import { details } from "../../../support/clients/etcd-client.ts";
-import { agreedLeader, transferLeadership } from "../../../support/members/leadership.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { MAX_QUEUED_PROPOSALS } from "#/server/member/tasks/proposals.ts";
+import { details } from "#/test/support/clients/etcd-client.ts";
+import { agreedLeader, transferLeadership } from "#/test/support/members/leadership.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { DEADLINE } from "./access-errors.ts";
 import { shell, type Reader } from "./reader.ts";
 

@@ -1,13 +1,13 @@
 import { execFile } from "node:child_process";
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
-import { releasedEtcdBinaries } from "../../../../tools/programs/etcd-binaries.ts";
-import { needsOperator, SAVE_FROM_URL, SYMPTOMS } from "../../../support/docs/troubleshooting-page.ts";
-import type { Verdicts } from "../../../support/harness/verdicts.ts";
-import type { Cluster, ClusterMember, ClusterOptions } from "../../../support/members/cluster.ts";
-import type { ServerBinary } from "../../../support/members/server-binary.ts";
-import { startCluster } from "../../../support/members/start-members.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { needsOperator, SAVE_FROM_URL, SYMPTOMS } from "#/test/support/docs/troubleshooting-page.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { Cluster, ClusterMember, ClusterOptions } from "#/test/support/members/cluster.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 type Variables = Readonly<Record<string, string>>;
 

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
-import { fillKeys } from "../../../support/clients/fill-keys.ts";
-import { atEnd } from "../../../support/harness/lifetime.ts";
+import { fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
 import { shell, type Reader } from "./reader.ts";
 
 const putBytes = (count: number) => `head -c ${count} /dev/zero | etcdctl put large`;

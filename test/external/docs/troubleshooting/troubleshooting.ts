@@ -1,9 +1,9 @@
 import { Option } from "commander";
-import { needsOperator, unprovokedSymptoms } from "../../../support/docs/troubleshooting-page.ts";
-import { withCleanups } from "../../../support/harness/lifetime.ts";
-import { serverOption, suiteCommand } from "../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../support/harness/verdicts.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
+import { needsOperator, unprovokedSymptoms } from "#/test/support/docs/troubleshooting-page.ts";
+import { withCleanups } from "#/test/support/harness/lifetime.ts";
+import { serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import { provokeAccessErrors, provokeConnectionErrors } from "./access-errors.ts";
 import { provokeBootstrapErrors, provokeElections, provokeQuorumErrors } from "./cluster-errors.ts";
 import { Reader } from "./reader.ts";

@@ -4,14 +4,14 @@ import { writeFileSync } from "node:fs";
 import { get } from "node:https";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { connectionConfig } from "../../../../operator/resources/network/connection-config.ts";
-import { memberClientUrl } from "../../../../operator/types/names.ts";
-import { KeySpace } from "../../../../server/client/key-space.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import { mountedSecret } from "../../../support/kubernetes/mounted-secret.ts";
-import { clientWith, securedMember } from "../../../support/members/secured-member.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { connectionConfig } from "#/operator/resources/network/connection-config.ts";
+import { memberClientUrl } from "#/operator/types/names.ts";
+import { KeySpace } from "#/server/client/key-space.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { mountedSecret } from "#/test/support/kubernetes/mounted-secret.ts";
+import { clientWith, securedMember } from "#/test/support/members/secured-member.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import { writeConfigFolder, runExample } from "./example-pod.ts";
 
 /**

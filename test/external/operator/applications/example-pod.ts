@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
-import { kubernetesBinary } from "../../../../tools/kubernetes/binaries.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { startProcess } from "../../../support/processes/start-process.ts";
+import { kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startProcess } from "#/test/support/processes/start-process.ts";
 
 interface ExampleObject {
   readonly kind: string;

@@ -1,12 +1,12 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { CA_LIFETIME_MS, DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
-import { copyProvidedCA, isCopyOfProvidedCA } from "../../../../operator/certificates/provided-ca.ts";
-import { secretData, type SecretData } from "../../../../operator/certificates/secret-data.ts";
-import { issueCertificate, type IssuedCertificate } from "../../../../server/security/x509/issue-certificate.ts";
-import { etcdBinary } from "../../../support/members/etcd-binaries.ts";
-import { mountedSecret } from "../../../support/kubernetes/mounted-secret.ts";
-import { clientWith, securedMember } from "../../../support/members/secured-member.ts";
+import { CA_LIFETIME_MS, DAY_MS } from "#/operator/plan/tls/certificate-lifetime.ts";
+import { copyProvidedCA, isCopyOfProvidedCA } from "#/operator/certificates/provided-ca.ts";
+import { secretData, type SecretData } from "#/operator/certificates/secret-data.ts";
+import { issueCertificate, type IssuedCertificate } from "#/server/security/x509/issue-certificate.ts";
+import { etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { mountedSecret } from "#/test/support/kubernetes/mounted-secret.ts";
+import { clientWith, securedMember } from "#/test/support/members/secured-member.ts";
 
 function issueTestCertificate(name: string, issuer?: IssuedCertificate, isCA = true): Promise<IssuedCertificate> {
   const dates = { notBefore: new Date(Date.now() - DAY_MS), notAfter: new Date(Date.now() + CA_LIFETIME_MS) };

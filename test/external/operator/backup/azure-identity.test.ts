@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { bytesSource } from "../../../../operator/backup/store/object-store.ts";
-import { openStore } from "../../../../operator/backup/store/open-store.ts";
-import { AZURE_ACCOUNT, startAzurite } from "../../../support/backup/azurite.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { startEntra, TENANT } from "../../../support/backup/fake-entra.ts";
-import { testJobDependencies } from "../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { bytesSource } from "#/operator/backup/store/object-store.ts";
+import { openStore } from "#/operator/backup/store/open-store.ts";
+import { AZURE_ACCOUNT, startAzurite } from "#/test/support/backup/azurite.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { startEntra, TENANT } from "#/test/support/backup/fake-entra.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 afterEach(() => {
   vi.unstubAllEnvs();

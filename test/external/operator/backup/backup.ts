@@ -3,26 +3,26 @@ import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { inspect } from "node:util";
-import { manifestKey, snapshotKey } from "../../../../operator/types/backup/backup-layout.ts";
-import type { JobErrorCode } from "../../../../operator/types/jobs/job-error-code.ts";
-import type { StoredBackup } from "../../../../operator/plan/backup/backup-status.ts";
-import { KV, Lease } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { etcdBinaries } from "../../../../tools/programs/etcd-binaries.ts";
-import { Cluster, ClusterMember, freeAddresses } from "../../../support/members/cluster.ts";
-import { bytes, type EtcdClient } from "../../../support/clients/etcd-client.ts";
-import { goldenPath } from "../../../support/harness/golden.ts";
+import { manifestKey, snapshotKey } from "#/operator/types/backup/backup-layout.ts";
+import type { JobErrorCode } from "#/operator/types/jobs/job-error-code.ts";
+import type { StoredBackup } from "#/operator/plan/backup/backup-status.ts";
+import { KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { etcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { Cluster, ClusterMember, freeAddresses } from "#/test/support/members/cluster.ts";
+import { bytes, type EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { goldenPath } from "#/test/support/harness/golden.ts";
 import {
   operatorTool,
   type OperatorToolResult,
   type OperatorToolOptions,
-} from "../../../support/operator/operator-tool.ts";
-import { mebibytes } from "../../../support/processes/process-stats.ts";
-import { S3Gateway } from "../../../support/backup/s3-gateway.ts";
-import { asEtcd36, serverBinary, type ServerBinary } from "../../../support/members/server-binary.ts";
-import { TcpProxy } from "../../../support/network/tcp-proxy.ts";
-import { keepOption, parseNumber, serverOption, suiteCommand } from "../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../support/harness/verdicts.ts";
-import { WriteLoad } from "../../../support/clients/write-load.ts";
+} from "#/test/support/operator/operator-tool.ts";
+import { mebibytes } from "#/test/support/processes/process-stats.ts";
+import { S3Gateway } from "#/test/support/backup/s3-gateway.ts";
+import { asEtcd36, serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
+import { TcpProxy } from "#/test/support/network/tcp-proxy.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
 
 const values = suiteCommand(
   "backup",

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { generateX25519Identity } from "age-encryption";
 import { expect, test } from "vitest";
-import { volumeBackup, writeKeyFile } from "../../../support/backup/volume-backup.ts";
+import { volumeBackup, writeKeyFile } from "#/test/support/backup/volume-backup.ts";
 
 async function plainSnapshot(): Promise<Buffer> {
   const { file, take } = volumeBackup();

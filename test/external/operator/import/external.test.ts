@@ -2,13 +2,13 @@ import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { backupUpload } from "../../../../operator/backup/backup-upload-command.ts";
-import { withExternal } from "../../../../operator/resources/jobs/external-access.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { etcdBinary } from "../../../support/members/etcd-binaries.ts";
-import { startEtcd, createServer } from "../../../support/members/start-members.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { backupUpload } from "#/operator/backup/backup-upload-command.ts";
+import { withExternal } from "#/operator/resources/jobs/external-access.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { startEtcd, createServer } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("a backup of an external etcd authenticates, reports a rejected login, and reports writes made after the snapshot", async () => {
   const folder = tempFolder();

@@ -10,8 +10,8 @@ import {
 import { createServer } from "node:https";
 import { connect, type AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { CertificateFiles } from "../../../support/tls/certificates.ts";
-import { atEnd } from "../../../support/harness/lifetime.ts";
+import type { CertificateFiles } from "#/test/support/tls/certificates.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
 
 const VERSION = { groupVersion: "kvorum.io/v1alpha1", version: "v1alpha1" };
 const CLUSTERS = { name: "etcdclusters", kind: "EtcdCluster", namespaced: true, verbs: ["get"] };

@@ -4,14 +4,14 @@ import { copyFileSync, mkdirSync, readdirSync, statSync, writeFileSync } from "n
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { beforeEach, expect, test } from "vitest";
-import { memberSelector } from "../../../../operator/types/names.ts";
-import { kubernetesBinary } from "../../../../tools/kubernetes/binaries.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { memberSelector } from "#/operator/types/names.ts";
+import { kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { StoredObjects } from "#/test/simulation/operator/controllers/stored-objects.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { FakeKube } from "#/test/support/fake-kube/fake-kube.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import { identityOf, startApiProxy, startHttpProxy } from "./api-proxy.ts";
 
 /** Runs each kubeconfig through the real kubectl and through the built plugin, and compares what the API server sees. */

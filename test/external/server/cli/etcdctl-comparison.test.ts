@@ -1,12 +1,12 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { afterAll, beforeAll, test } from "vitest";
-import { KV } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { etcdctlBinary } from "../../../../tools/programs/etcd-binaries.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { Cluster } from "../../../support/members/cluster.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { etcdctlBinary } from "#/tools/programs/etcd-binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 
 // Each row is a line of bash that runs once with etcdctl and once with kvorum. `ctl` runs the tool under test, and `at`
 // runs it with `--endpoints $UP`. `$UP` is the address of a running etcd, and `$DOWN` is a closed port. `$K` is a key

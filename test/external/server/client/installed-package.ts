@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { buildClientPackage } from "../../../../tools/build/client-package.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
+import { buildClientPackage } from "#/tools/build/client-package.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 /** A temporary npm project that imitates a user's. It has the client's tarball installed with `npm install`. */
 export class InstalledPackage {

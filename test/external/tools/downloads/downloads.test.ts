@@ -3,18 +3,18 @@ import { hash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { hostArchitecture } from "../../../../tools/release/architecture.ts";
-import { Downloader, DownloadError } from "../../../../tools/downloads/downloader.ts";
+import { hostArchitecture } from "#/tools/release/architecture.ts";
+import { Downloader, DownloadError } from "#/tools/downloads/downloader.ts";
 import {
   corednsRelease,
   etcdRelease,
   helmRelease,
   kubernetesRelease,
   versitygwRelease,
-} from "../../../../tools/downloads/released-file.ts";
-import { releaseServer, type ScriptedResponse, type Site } from "../../../support/network/release-server.ts";
-import { standInPrograms } from "../../../support/processes/stand-in-programs.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+} from "#/tools/downloads/released-file.ts";
+import { releaseServer, type ScriptedResponse, type Site } from "#/test/support/network/release-server.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const PROGRAM = Buffer.from("released");
 const CHECKSUM = hash("sha256", PROGRAM);

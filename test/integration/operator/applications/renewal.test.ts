@@ -1,13 +1,13 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { secretText, type SecretData } from "../../../../operator/certificates/secret-data.ts";
-import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import { mountedSecret } from "../../../support/kubernetes/mounted-secret.ts";
-import { clientWith, clusterSecrets } from "../../../support/members/secured-member.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { startCluster } from "../../../support/members/start-members.ts";
+import { secretText, type SecretData } from "#/operator/certificates/secret-data.ts";
+import { peerRequest } from "#/operator/etcd/peer-request.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { mountedSecret } from "#/test/support/kubernetes/mounted-secret.ts";
+import { clientWith, clusterSecrets } from "#/test/support/members/secured-member.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 test("gRPC, the gateway, metrics and the peer port load new certificates and CAs without a restart", async () => {
   const [old, next] = [await clusterSecrets(), await clusterSecrets()];

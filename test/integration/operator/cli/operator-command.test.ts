@@ -4,13 +4,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { stringify } from "yaml";
-import { operatorMain } from "../../../../operator/cli/operator-command.ts";
-import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
-import { OPTIONS } from "../../../../operator/config/options.ts";
-import { OPERATOR_VERSION } from "../../../../operator/config/version.ts";
-import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
-import { target } from "../../../support/fake-kube/kube-harness.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { operatorMain } from "#/operator/cli/operator-command.ts";
+import { FAILPOINTS } from "#/operator/config/failpoints.ts";
+import { OPTIONS } from "#/operator/config/options.ts";
+import { OPERATOR_VERSION } from "#/operator/config/version.ts";
+import { FakeKube } from "#/test/support/fake-kube/fake-kube.ts";
+import { target } from "#/test/support/fake-kube/kube-harness.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /** Runs `kvorum-operator run` in a child process. */
 class OperatorProcess {

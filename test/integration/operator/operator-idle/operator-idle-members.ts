@@ -2,13 +2,13 @@ import type { DescMethod } from "@bufbuild/protobuf";
 import { Server, ServerCredentials, type handleUnaryCall } from "@grpc/grpc-js";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
-import { secretText, type SecretData } from "../../../../operator/certificates/secret-data.ts";
-import { PORTS } from "../../../../operator/types/names.ts";
-import { Membership } from "../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { Cluster, KV, Maintenance } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { RpcError } from "../../../../server/lib/rpc/status.ts";
-import type { SimulatedMembers } from "../../../simulation/operator/controllers/simulated-members.ts";
-import { methodDefinition } from "../../../support/operator/fake-etcd.ts";
+import { secretText, type SecretData } from "#/operator/certificates/secret-data.ts";
+import { PORTS } from "#/operator/types/names.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { Cluster, KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { RpcError } from "#/server/lib/rpc/status.ts";
+import type { SimulatedMembers } from "#/test/simulation/operator/controllers/simulated-members.ts";
+import { methodDefinition } from "#/test/support/operator/fake-etcd.ts";
 
 /** The methods that the operator calls, each with the name of the client's service that provides it. */
 const METHODS: readonly (readonly [service: string, method: DescMethod])[] = [

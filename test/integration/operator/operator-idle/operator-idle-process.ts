@@ -1,6 +1,6 @@
 import { pathToFileURL } from "node:url";
-import type { loadConfig as LoadConfig } from "../../../../operator/config/config.ts";
-import type { runOperator as RunOperator } from "../../../../operator/cli/run-operator.ts";
+import type { loadConfig as LoadConfig } from "#/operator/config/config.ts";
+import type { runOperator as RunOperator } from "#/operator/cli/run-operator.ts";
 
 /**
  * The process that `simulated-kubernetes.ts` starts. It runs `kvorum-operator run` as in a pod, except that it connects

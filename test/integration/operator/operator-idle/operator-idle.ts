@@ -1,14 +1,14 @@
 import type { ChildProcess } from "node:child_process";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { OPERATOR_NODE_FLAGS } from "../../../../tools/build/launcher.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import type { FakeCall } from "../../../support/fake-kube/fake-kube.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
-import { mebibytes, processCpuSeconds, processMemory } from "../../../support/processes/process-stats.ts";
-import { parseNumber, suiteCommand } from "../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { OPERATOR_NODE_FLAGS } from "#/tools/build/launcher.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { FakeCall } from "#/test/support/fake-kube/fake-kube.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
+import { mebibytes, processCpuSeconds, processMemory } from "#/test/support/processes/process-stats.ts";
+import { parseNumber, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { SimulatedKubernetes } from "./simulated-kubernetes.ts";
 
 const values = suiteCommand(

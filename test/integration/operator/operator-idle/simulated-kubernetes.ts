@@ -2,15 +2,15 @@ import { fork, type ChildProcess } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { SecretData } from "../../../../operator/certificates/secret-data.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { certificateSecretName, memberSecretName } from "../../../../operator/types/names.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { SimulatedEnvironment } from "../../../simulation/operator/controllers/simulated-environment.ts";
-import { SimulatedMembers } from "../../../simulation/operator/controllers/simulated-members.ts";
-import { StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
-import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
+import type { SecretData } from "#/operator/certificates/secret-data.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { certificateSecretName, memberSecretName } from "#/operator/types/names.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { SimulatedEnvironment } from "#/test/simulation/operator/controllers/simulated-environment.ts";
+import { SimulatedMembers } from "#/test/simulation/operator/controllers/simulated-members.ts";
+import { StoredObjects } from "#/test/simulation/operator/controllers/stored-objects.ts";
+import { FakeKube } from "#/test/support/fake-kube/fake-kube.ts";
 import { MemberEndpoints } from "./operator-idle-members.ts";
 
 /** The approximate size of the fields that the kubelet and the controllers add to a pod, beyond its spec. */

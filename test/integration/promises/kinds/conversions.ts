@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { must } from "../../../../server/lib/base/assert.ts";
-import { convertBack, memberSites, startAt, withFault } from "../../../support/members/member-site.ts";
-import type { ClusterMember } from "../../../support/members/cluster.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { convertBack, memberSites, startAt, withFault } from "#/test/support/members/member-site.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { killAtEnd } from "../members.ts";
 import { readContents, writeSample } from "../sample-data.ts";
 import { HERE, type SampleKind } from "../sample.ts";

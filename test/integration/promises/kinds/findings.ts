@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
 import { expect } from "vitest";
-import { must } from "../../../../server/lib/base/assert.ts";
-import type { ClusterMember } from "../../../support/members/cluster.ts";
-import { filesEndingWith, findText, flipBit } from "../../../support/storage/damaged-files.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { filesEndingWith, findText, flipBit } from "#/test/support/storage/damaged-files.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { CURRENT_LAYOUT, layoutOf } from "../data-layout.ts";
 import { startBuiltMember } from "../members.ts";
 import { HERE, type SampleKind } from "../sample.ts";

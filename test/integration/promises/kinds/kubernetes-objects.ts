@@ -2,10 +2,10 @@ import { spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { observedClaim } from "../../../../operator/controllers/cluster/cluster-objects.ts";
-import { atEnd } from "../../../support/harness/lifetime.ts";
-import { BareApiServer } from "../../../support/kubernetes/bare-api-server.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { observedClaim } from "#/operator/controllers/cluster/cluster-objects.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { BareApiServer } from "#/test/support/kubernetes/bare-api-server.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { SampleKind } from "../sample.ts";
 
 const FILE = "objects.json";

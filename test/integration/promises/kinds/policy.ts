@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { expect } from "vitest";
-import { Auth, KV, Lease } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import { Auth, KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
 import { startBuiltMember } from "../members.ts";
 import type { SampleKind } from "../sample.ts";
 

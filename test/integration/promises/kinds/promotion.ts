@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { expect } from "vitest";
-import { Cluster } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { withFileLock } from "../../../../tools/kubernetes/file-lock.ts";
-import { copyOf } from "../../../support/members/member-site.ts";
-import { Pod } from "../../../support/operator/pod.ts";
-import { lostPrimary, volumeEntries } from "../../server/member/standby/lost-primary.ts";
-import { BUMP, localKeys, Site } from "../../server/member/standby/sites.ts";
+import { Cluster } from "#/server/lib/proto/gen/rpc_pb.js";
+import { withFileLock } from "#/tools/kubernetes/file-lock.ts";
+import { copyOf } from "#/test/support/members/member-site.ts";
+import { Pod } from "#/test/support/operator/pod.ts";
+import { lostPrimary, volumeEntries } from "#/test/integration/server/member/standby/lost-primary.ts";
+import { BUMP, localKeys, Site } from "#/test/integration/server/member/standby/sites.ts";
 import { HERE, type SampleKind } from "../sample.ts";
 
 /**

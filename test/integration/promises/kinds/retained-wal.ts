@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { must } from "../../../../server/lib/base/assert.ts";
-import { KV, Maintenance } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../support/clients/etcd-client.ts";
-import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
-import { agreedLeader } from "../../../support/members/leadership.ts";
-import { filesEndingWith } from "../../../support/storage/damaged-files.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { startAll, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import { filesEndingWith } from "#/test/support/storage/damaged-files.ts";
 import { storeNames } from "../data-layout.ts";
 import { writeSample } from "../sample-data.ts";
 import type { SampleKind } from "../sample.ts";

@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { observedClaim } from "../../../../operator/controllers/cluster/cluster-objects.ts";
-import { convertStatus } from "../../../../operator/plan/cluster/status/convert-status.ts";
-import { committedStatus } from "../../../../operator/plan/cluster/seeding/seeding-records.ts";
-import { readRecord } from "../../../../operator/resources/storage/claim-record.ts";
-import { effectiveSettings } from "../../../../operator/types/cluster/effective-settings.ts";
-import { schemaViolations } from "../../../support/fake-kube/schema-violations.ts";
+import { observedClaim } from "#/operator/controllers/cluster/cluster-objects.ts";
+import { convertStatus } from "#/operator/plan/cluster/status/convert-status.ts";
+import { committedStatus } from "#/operator/plan/cluster/seeding/seeding-records.ts";
+import { readRecord } from "#/operator/resources/storage/claim-record.ts";
+import { effectiveSettings } from "#/operator/types/cluster/effective-settings.ts";
+import { schemaViolations } from "#/test/support/fake-kube/schema-violations.ts";
 import type { SampleKind } from "../sample.ts";
 
 const FILE = "stages.json";

@@ -1,8 +1,8 @@
 import { expect } from "vitest";
-import { Membership } from "../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { startAll, type ClusterMember } from "../../../support/members/cluster.ts";
-import { agreedLeader } from "../../../support/members/leadership.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { startAll, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { readContents, writeSample } from "../sample-data.ts";
 import type { SampleKind } from "../sample.ts";
 import { socketMembers } from "./socket-members.ts";

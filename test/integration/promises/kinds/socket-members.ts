@@ -1,6 +1,6 @@
 import { join } from "node:path";
-import { ClusterMember } from "../../../support/members/cluster.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
+import { ClusterMember } from "#/test/support/members/cluster.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 import { killAtEnd } from "../members.ts";
 import { SAMPLE_FLAGS } from "../sample-data.ts";
 import { HERE } from "../sample.ts";

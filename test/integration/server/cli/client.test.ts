@@ -2,14 +2,14 @@ import { spawn, spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../server/client/client.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import { startDev } from "../../../support/members/installed-kvorum.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { startCluster, createServer } from "../../../support/members/start-members.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { Client } from "#/server/client/client.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { startDev } from "#/test/support/members/installed-kvorum.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster, createServer } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const KVORUM = join(repositoryRoot, "dist/bin/kvorum");
 

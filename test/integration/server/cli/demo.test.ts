@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { standInPrograms } from "../../../support/processes/stand-in-programs.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /**
  * Runs the demo up to the Helm step, which fails. Always passes `--on kind`, so that a real cluster on this machine is

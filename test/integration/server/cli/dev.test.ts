@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { resolve } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { expectDevToWork } from "../../../support/members/installed-kvorum.ts";
-import { kvorumTool } from "../../../support/members/kvorum-tool.ts";
+import { expectDevToWork } from "#/test/support/members/installed-kvorum.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
 
 test("kvorum dev starts three members, the commands that it prints work, and Ctrl-C removes the data", async () => {
   const { child, exited, folder } = await expectDevToWork([process.execPath, resolve("server/cli/kvorum-main.ts")]);

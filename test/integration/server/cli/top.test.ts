@@ -1,14 +1,14 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Auth, KV, Watch } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { bytes } from "../../../support/clients/etcd-client.ts";
-import { Connection } from "../../../support/clients/raw-connection.ts";
-import { atEnd } from "../../../support/harness/lifetime.ts";
-import { limitedMember } from "../../../support/members/limited-member.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { startCluster } from "../../../support/members/start-members.ts";
+import { Auth, KV, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { Connection } from "#/test/support/clients/raw-connection.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { limitedMember } from "#/test/support/members/limited-member.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 function top({ clientUrl }, ...args: readonly string[]): Promise<string> {
   return new Promise((resolve) => {

@@ -5,10 +5,10 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const ETCD = "server/cli/etcd-main.ts";
 const OPERATOR = "operator/cli/main.ts";

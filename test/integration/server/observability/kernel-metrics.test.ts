@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { expect, test } from "vitest";
-import { seriesValue } from "../../../../operator/types/metrics-text.ts";
-import { registerKernelMetrics } from "../../../../server/observability/metrics/kernel-metrics.ts";
-import { prometheusMetrics } from "../../../../server/observability/metrics/prometheus-metrics.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { registerKernelMetrics } from "#/server/observability/metrics/kernel-metrics.ts";
+import { prometheusMetrics } from "#/server/observability/metrics/prometheus-metrics.ts";
 
 const BYTES = 1_000_000;
 

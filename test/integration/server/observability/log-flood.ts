@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
-import { createMemberLogger } from "../../../../server/cli/io/member-logger.ts";
-import { handleFailures } from "../../../../server/process/lifecycle/fatal.ts";
-import { onShutdownSignal } from "../../../../server/process/lifecycle/signals.ts";
+import { createMemberLogger } from "#/server/cli/io/member-logger.ts";
+import { handleFailures } from "#/server/process/lifecycle/fatal.ts";
+import { onShutdownSignal } from "#/server/process/lifecycle/signals.ts";
 
 /** A program that logs numbered lines as a member does, writes its PID to a file, and then crashes or waits for SIGTERM. */
 const [output = "", count, pidFile = "", ending] = process.argv.slice(2);

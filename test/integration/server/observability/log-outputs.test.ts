@@ -6,10 +6,10 @@ import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { createServer } from "../../../support/members/start-members.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createServer } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 type Command = (output: string) => string[];
 

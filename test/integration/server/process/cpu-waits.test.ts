@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readCpuWaits } from "../../../../server/process/lifecycle/cpu-waits.ts";
+import { readCpuWaits } from "#/server/process/lifecycle/cpu-waits.ts";
 
 test.each([
   ["cgroup v1", "4:cpu,cpuacct:/pod/c", "/sys/fs/cgroup/cpu/pod/cpu.stat", "nr_throttled 2\nthrottled_time 7000000\n"],

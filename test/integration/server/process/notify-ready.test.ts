@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { notifyReady } from "../../../../server/process/lifecycle/notify-ready.ts";
-import type { Logger } from "../../../../server/lib/ports/logger.ts";
-import { serviceManager } from "../../../support/processes/service-manager.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { notifyReady } from "#/server/process/lifecycle/notify-ready.ts";
+import type { Logger } from "#/server/lib/ports/logger.ts";
+import { serviceManager } from "#/test/support/processes/service-manager.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 function collectingLogger() {
   const lines: string[] = [];

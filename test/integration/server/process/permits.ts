@@ -1,20 +1,20 @@
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hexId } from "../../../../server/lib/base/ids.ts";
-import type { MemberStep } from "../../../../server/process/pod/member-run.ts";
-import type { IdentityResponse } from "../../../../server/process/operator-endpoints/phase.ts";
-import { permitFromJson } from "../../../../server/member/data-dir/permits/permit.ts";
-import { permittedMember } from "../../../../server/member/data-dir/permits/permitted-member.ts";
-import { bytes } from "../../../support/clients/etcd-client.ts";
-import { ManualOperator } from "../../../support/operator/manual-operator.ts";
-import { hashAgreement, hashText } from "../../../support/clients/hash-agreement.ts";
-import { kvorumTool } from "../../../support/members/kvorum-tool.ts";
-import { PermitSigner, type PermitFields } from "../../../support/operator/permit-signer.ts";
-import { kvorumCommand, Pod, type PodCluster } from "../../../support/operator/pod.ts";
-import { keepOption, suiteCommand } from "../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../support/time/wait-until.ts";
+import { hexId } from "#/server/lib/base/ids.ts";
+import type { MemberStep } from "#/server/process/pod/member-run.ts";
+import type { IdentityResponse } from "#/server/process/operator-endpoints/phase.ts";
+import { permitFromJson } from "#/server/member/data-dir/permits/permit.ts";
+import { permittedMember } from "#/server/member/data-dir/permits/permitted-member.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { PermitSigner, type PermitFields } from "#/test/support/operator/permit-signer.ts";
+import { kvorumCommand, Pod, type PodCluster } from "#/test/support/operator/pod.ts";
+import { keepOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const values = suiteCommand(
   "permits",

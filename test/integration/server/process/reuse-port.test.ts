@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
-import { SharedListener } from "../../../../server/api/grpc/listener/shared-listener.ts";
-import { strictGuard } from "../../../support/harness/strict-guard.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
 
 async function listen(port: number, reusePort: boolean): Promise<SharedListener> {
   const ignored = { guard: strictGuard, http1: () => undefined, http2: () => undefined, onRejected: () => undefined };

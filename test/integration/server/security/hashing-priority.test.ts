@@ -1,7 +1,7 @@
 import { readdirSync } from "node:fs";
 import { getPriority } from "node:os";
 import { expect, test } from "vitest";
-import { WorkerPasswordHasher } from "../../../../server/security/credentials/password-hasher.ts";
+import { WorkerPasswordHasher } from "#/server/security/credentials/password-hasher.ts";
 
 // At a lower priority, a login takes seconds on a busy host. test/bench/server/api/latency/login-time.ts compares the login time
 // with etcd's.

@@ -3,13 +3,13 @@ import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
-import { nodeClock } from "../../../../server/lib/system/node-clock.ts";
-import { ensureSelfSignedCertificate } from "../../../../server/security/x509/self-signed.ts";
-import { errorIgnoringPort } from "../../../support/tls/error-ignoring-port.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { silentLogger } from "../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { listenTls, serverOptions } from "../../../support/tls/tls-port.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { ensureSelfSignedCertificate } from "#/server/security/x509/self-signed.ts";
+import { errorIgnoringPort } from "#/test/support/tls/error-ignoring-port.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { listenTls, serverOptions } from "#/test/support/tls/tls-port.ts";
 
 const curl = promisify(execFile);
 

@@ -3,13 +3,13 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { fillKeys } from "../../../support/clients/fill-keys.ts";
-import { WriteLoad } from "../../../support/clients/write-load.ts";
-import { parseNumber, suiteCommand } from "../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../../support/members/cluster.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { parseNumber, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 
 const values = suiteCommand(
   "store-copy",

@@ -3,14 +3,14 @@ import { once } from "node:events";
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { must } from "../../../../server/lib/base/assert.ts";
-import { dataFolder } from "../../../../server/member/data-dir/data-folder.ts";
-import { newestStoreFolder } from "../../../../server/member/data-dir/store/store-folders.ts";
-import { nodeDisk } from "../../../../server/storage/disk/node-disk.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { startCluster } from "../../../support/members/start-members.ts";
-import { ageStore } from "../../../support/storage/aged-store.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { newestStoreFolder } from "#/server/member/data-dir/store/store-folders.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { ageStore } from "#/test/support/storage/aged-store.ts";
 
 // Only root can give files to another user.
 test("etcdutl as root leaves all files of a data directory to their owner", async () => {

@@ -2,17 +2,17 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, chownSync, copyFileSync, mkdirSync, statfsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import {
   convertBack,
   etcdOf,
   KVORUM,
   stateOf,
   writeSample,
-} from "../../../external/server/member/conversion/converted-member.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { kvorumTool } from "../../../support/members/kvorum-tool.ts";
-import { startServer } from "../../../support/members/start-members.ts";
+} from "#/test/external/server/member/conversion/converted-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { startServer } from "#/test/support/members/start-members.ts";
 
 test.each([
   ["`member` belongs to root", "chown -R 65532:65532 . && chown 0 member"],

@@ -2,10 +2,10 @@ import { spawnSync } from "node:child_process";
 import { cpSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { lostPrimary, memberFolder, volumeEntries } from "../../../integration/server/member/standby/lost-primary.ts";
-import { fileHashes, localKeys, Site } from "../../../integration/server/member/standby/sites.ts";
-import { atEnd } from "../../../support/harness/lifetime.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { lostPrimary, memberFolder, volumeEntries } from "#/test/integration/server/member/standby/lost-primary.ts";
+import { fileHashes, localKeys, Site } from "#/test/integration/server/member/standby/sites.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 // Mounting the small volume needs root.
 test("a promotion on a full volume fails without a change, and works once it has space", async () => {

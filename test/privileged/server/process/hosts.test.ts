@@ -3,16 +3,16 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { snapshotMember } from "../../../support/backup/snapshot-member.ts";
-import { EtcdClient } from "../../../support/clients/etcd-client.ts";
-import { goldenFile } from "../../../support/harness/golden.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { exerciseMember } from "../../../support/members/exercise-member.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { createServer } from "../../../support/members/start-members.ts";
-import { freePorts } from "../../../support/network/free-ports.ts";
-import { LoggedProcess } from "../../../support/processes/logged-process.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { snapshotMember } from "#/test/support/backup/snapshot-member.ts";
+import { EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { exerciseMember } from "#/test/support/members/exercise-member.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createServer } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { LoggedProcess } from "#/test/support/processes/logged-process.ts";
 
 type Wrapper = (dataDir: string) => readonly string[];
 

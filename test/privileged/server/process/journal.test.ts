@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { systemdMachine } from "../../../support/processes/systemd-machine.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { systemdMachine } from "#/test/support/processes/systemd-machine.ts";
 
 test("--log-outputs=systemd/journal writes to the real journal, with each line's priority", async () => {
   const run = await systemdMachine();

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { releasedEtcdBinaries } from "../../../../tools/programs/etcd-binaries.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { systemdMachine } from "../../../support/processes/systemd-machine.ts";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { systemdMachine } from "#/test/support/processes/systemd-machine.ts";
 
 const [, UNIT] = /```ini\n([^`]+)```/.exec(readFileSync(join(repositoryRoot, "docs/server/running.md"), "utf8"));
 const OPTIONS = { timeout: 180_000 };

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { releasedEtcdBinaries } from "../../../../tools/programs/etcd-binaries.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { pageCommands } from "../../../support/docs/page-commands.ts";
-import { systemdMachine } from "../../../support/processes/systemd-machine.ts";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { pageCommands } from "#/test/support/docs/page-commands.ts";
+import { systemdMachine } from "#/test/support/processes/systemd-machine.ts";
 
 const PAGE = "docs/server/replace-etcd.md";
 /** The machine has no other units that this one could wait for. */

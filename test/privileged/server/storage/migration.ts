@@ -1,17 +1,17 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { KV } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { ensureReleaseBuilt, releaseFolder } from "../../../integration/promises/built-release.ts";
-import { BEFORE_FORMAT_4 } from "../../../integration/promises/releases.ts";
-import { fillKeys } from "../../../support/clients/fill-keys.ts";
-import { WriteLoad } from "../../../support/clients/write-load.ts";
-import { parseNumber, seedOption, suiteCommand } from "../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../../support/members/cluster.ts";
-import { serverBinary } from "../../../support/members/server-binary.ts";
-import { filesEndingWith } from "../../../support/storage/damaged-files.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
+import { BEFORE_FORMAT_4 } from "#/test/integration/promises/releases.ts";
+import { fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { parseNumber, seedOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { filesEndingWith } from "#/test/support/storage/damaged-files.ts";
 import { fillDisk, mount, removeFiller, unmountAll } from "./full-disk/small-disk.ts";
 
 const values = suiteCommand(

@@ -1,5 +1,5 @@
-import { listLongerFiles, listUnitFiles, matchesFilter } from "../../../../tools/verify/test-files.ts";
-import { LISTS } from "../../../../tools/verify/lists.ts";
+import { listLongerFiles, listUnitFiles, matchesFilter } from "#/tools/verify/test-files.ts";
+import { LISTS } from "#/tools/verify/lists.ts";
 
 /** It reads the sources as text, so any edit may fail it. */
 const LIST_TEST = "test/unit/tools/mutants.test.ts";

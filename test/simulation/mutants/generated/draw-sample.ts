@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import { findSites, shortHash, type Mutation, type Site, type Span } from "./find-sites.ts";
 
 /** The modules that guard data and access. */

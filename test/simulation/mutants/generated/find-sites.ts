@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import * as ts from "typescript/ast";
-import { parseSource } from "../../../support/harness/parse-source.ts";
+import { parseSource } from "#/test/support/harness/parse-source.ts";
 import { isLeftOut } from "./is-left-out.ts";
 
 /** A range of a source file. */

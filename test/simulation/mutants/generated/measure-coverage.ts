@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
-import { cacheFolder } from "../../../../tools/cache-folder.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
+import { cacheFolder } from "#/tools/cache-folder.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 import type { SourceCopy } from "../source-copy.ts";
 import { ciTests, type CiTest } from "./ci-tests.ts";
 import { shortHash, type Site } from "./find-sites.ts";

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import * as rotation from "../../../../operator/plan/tls/ca-rotation.ts";
+import * as rotation from "#/operator/plan/tls/ca-rotation.ts";
 import {
   CERTIFICATE_LIFETIME_MS,
   CA_INTRODUCTION_MS,
   MIN_REMAINING_VALIDITY_MS,
-} from "../../../../operator/plan/tls/certificate-lifetime.ts";
+} from "#/operator/plan/tls/certificate-lifetime.ts";
 import { exploreTrust } from "./explore-trust.ts";
 import type { Rules } from "./trust-world.ts";
 

@@ -1,4 +1,4 @@
-import { CERTIFICATE_LIFETIME_MS, SECRET_DELIVERY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
+import { CERTIFICATE_LIFETIME_MS, SECRET_DELIVERY_MS } from "#/operator/plan/tls/certificate-lifetime.ts";
 import {
   trustsCertificate,
   possibleEvents,

@@ -1,12 +1,12 @@
-import type * as rotation from "../../../../operator/plan/tls/ca-rotation.ts";
-import type { Leaf, ClusterCAs, SigningCA } from "../../../../operator/plan/tls/ca-rotation.ts";
+import type * as rotation from "#/operator/plan/tls/ca-rotation.ts";
+import type { Leaf, ClusterCAs, SigningCA } from "#/operator/plan/tls/ca-rotation.ts";
 import {
   CA_LIFETIME_MS,
   CERTIFICATE_LIFETIME_MS,
   DAY_MS,
   SECRET_DELIVERY_MS,
   MIN_REMAINING_VALIDITY_MS,
-} from "../../../../operator/plan/tls/certificate-lifetime.ts";
+} from "#/operator/plan/tls/certificate-lifetime.ts";
 
 /** The CA rotation rules under test. */
 export type Rules = typeof rotation;

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { FakeCall } from "../../../support/fake-kube/fake-kube.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { FakeCall } from "#/test/support/fake-kube/fake-kube.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { OperatorHarness } from "./operator-harness.ts";
 
 const EVENTS = "events.k8s.io/v1/events";

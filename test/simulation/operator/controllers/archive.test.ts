@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
+import { findCondition } from "#/operator/types/condition.ts";
 import {
   etcdBackup,
   etcdBackupSchedule,
   etcdBackupStore,
   etcdRestore,
   VOLUME,
-} from "../../../support/operator/operator-objects.ts";
+} from "#/test/support/operator/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
 import { IMAGE_WITHOUT_HOLD } from "./simulated-members.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { secretCertificate } from "../../../../operator/certificates/secret-data.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdUser, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { secretCertificate } from "#/operator/certificates/secret-data.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdUser, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, SCENARIOS } from "./scenarios.ts";
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
-import { etcdBackup } from "../../../support/operator/operator-objects.ts";
+import type { EtcdBackup } from "#/operator/types/backup/etcd-backup.ts";
+import { etcdBackup } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

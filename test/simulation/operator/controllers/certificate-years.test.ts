@@ -1,17 +1,17 @@
 import { readFileSync } from "node:fs";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
+import { DAY_MS } from "#/operator/plan/tls/certificate-lifetime.ts";
 import {
   secretCertificate,
   isIssuedBy,
   secretTrustedCAs,
   type SecretData,
-} from "../../../../operator/certificates/secret-data.ts";
-import { clusterSample } from "../../../../operator/controllers/cluster/cluster-sample.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
-import { Registry } from "../../../../operator/observability/registry.ts";
-import { clusterSecrets } from "../../../support/members/secured-member.ts";
+} from "#/operator/certificates/secret-data.ts";
+import { clusterSample } from "#/operator/controllers/cluster/cluster-sample.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { ClusterMetrics } from "#/operator/observability/cluster-metrics.ts";
+import { Registry } from "#/operator/observability/registry.ts";
+import { clusterSecrets } from "#/test/support/members/secured-member.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

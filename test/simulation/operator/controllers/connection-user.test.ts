@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { userRole } from "../../../../operator/types/user/user-names.ts";
-import { etcdBackup, etcdRestore, etcdUser } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { userRole } from "#/operator/types/user/user-names.ts";
+import { etcdBackup, etcdRestore, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { copyUsers } from "./disasters/user-moves.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { secretText } from "../../../../operator/certificates/secret-data.ts";
+import { secretText } from "#/operator/certificates/secret-data.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy, loseQuorum } from "./scenarios.ts";
 import { addStandby, createFirstSite } from "./two-sites.ts";

@@ -1,6 +1,6 @@
-import { keyPermissions } from "../../../../operator/etcd/key-permissions.ts";
-import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
-import { userName, userRole } from "../../../../operator/types/user/user-names.ts";
+import { keyPermissions } from "#/operator/etcd/key-permissions.ts";
+import { incarnationOf } from "#/operator/types/cluster/incarnation.ts";
+import { userName, userRole } from "#/operator/types/user/user-names.ts";
 import { InvariantViolation } from "./simulated-raft.ts";
 
 /**

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdBackup, etcdBackupSchedule, etcdRestore, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdBackup, etcdBackupSchedule, etcdRestore, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy, loseQuorum, requestRecovery } from "./scenarios.ts";
 import { IMAGE_WITH_OLD_FORMAT } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy, loseQuorum, requestRecovery } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import {

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
-import { collectGarbage } from "../../../support/harness/collect-garbage.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { collectGarbage } from "#/test/support/harness/collect-garbage.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { OperatorHarness } from "./operator-harness.ts";
 
 /** Longer than any of the operator's caches keeps an entry. */

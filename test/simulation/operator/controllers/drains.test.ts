@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { NODE_ROLE } from "../../../support/kubernetes/chart-role.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
-import { evict } from "../../../support/fake-kube/eviction.ts";
-import { StatusError } from "../../../support/fake-kube/object-store.ts";
+import { incarnationOf } from "#/operator/types/cluster/incarnation.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { NODE_ROLE } from "#/test/support/kubernetes/chart-role.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
+import { evict } from "#/test/support/fake-kube/eviction.ts";
+import { StatusError } from "#/test/support/fake-kube/object-store.ts";
 import { BAD_IMAGE } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE } from "./stored-objects.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdBackup, etcdRestore, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdBackup, etcdRestore, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";

@@ -1,5 +1,5 @@
-import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import type { JsonObject } from "../../../support/fake-kube/json-object.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
+import type { JsonObject } from "#/test/support/fake-kube/json-object.ts";
 import type { Simulation } from "./simulation.ts";
 import { RESOURCES, type Resource } from "./stored-objects.ts";
 

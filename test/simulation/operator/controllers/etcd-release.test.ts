@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
+import { podEtcdRelease } from "#/operator/resources/pod/etcd-release.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { secretCertificate } from "../../../../operator/certificates/secret-data.ts";
+import { secretCertificate } from "#/operator/certificates/secret-data.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

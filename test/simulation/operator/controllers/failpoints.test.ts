@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
+import { FAILPOINTS } from "#/operator/config/failpoints.ts";
 import { RESTORE_WITH_USERS } from "./disasters/access-course.ts";
 import { EVERY_KILL_POINT, runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
 import { Simulation } from "./simulation.ts";
 import { SCENARIOS } from "./scenarios.ts";
 

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { OperatorHarness } from "./operator-harness.ts";
 
 const QUIET_MS = 120_000;

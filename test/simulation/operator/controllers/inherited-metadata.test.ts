@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { clusterCertificates } from "../../../../operator/resources/tls/cluster-certificates.ts";
-import { FIELD_MANAGER } from "../../../../operator/types/names.ts";
-import { CHART_ROLE } from "../../../support/kubernetes/chart-role.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { clusterCertificates } from "#/operator/resources/tls/cluster-certificates.ts";
+import { FIELD_MANAGER } from "#/operator/types/names.ts";
+import { CHART_ROLE } from "#/test/support/kubernetes/chart-role.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -13,7 +13,7 @@ import {
   etcdRestore,
   etcdUser,
   PLAIN,
-} from "../../../support/operator/operator-objects.ts";
+} from "#/test/support/operator/operator-objects.ts";
 import { deleteWithCascade } from "./other-tools.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";

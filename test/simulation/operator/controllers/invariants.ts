@@ -1,7 +1,7 @@
-import { findCondition, isTrue } from "../../../../operator/types/condition.ts";
-import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { ordinalOfPeerUrl } from "../../../../operator/types/names.ts";
+import { findCondition, isTrue } from "#/operator/types/condition.ts";
+import { incarnationOf } from "#/operator/types/cluster/incarnation.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { ordinalOfPeerUrl } from "#/operator/types/names.ts";
 import type { Simulation } from "./simulation.ts";
 import { InvariantViolation } from "./simulated-raft.ts";
 import { NAMESPACE } from "./stored-objects.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { ANNOTATIONS, FINALIZERS } from "../../../../operator/types/names.ts";
-import { etcdBackupSchedule, etcdCluster, etcdRestore, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { ANNOTATIONS, FINALIZERS } from "#/operator/types/names.ts";
+import { etcdBackupSchedule, etcdCluster, etcdRestore, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy, loseQuorum, requestRecovery } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 

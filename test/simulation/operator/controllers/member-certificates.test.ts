@@ -1,12 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { secretCertificate } from "../../../../operator/certificates/secret-data.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { clusterCertificates } from "../../../../operator/resources/tls/cluster-certificates.ts";
-import { podTemplate } from "../../../../operator/resources/pod/pod-template.ts";
-import { podSecretLayout } from "../../../../operator/resources/tls/tls-mode.ts";
-import { must } from "../../../../server/lib/base/assert.ts";
-import { PLATFORM } from "../../../support/operator/operator-platform.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { secretCertificate } from "#/operator/certificates/secret-data.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { clusterCertificates } from "#/operator/resources/tls/cluster-certificates.ts";
+import { podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import { podSecretLayout } from "#/operator/resources/tls/tls-mode.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { LABELS } from "../../../../operator/types/names.ts";
-import { PLAIN } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { LABELS } from "#/operator/types/names.ts";
+import { PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, damageDisk, isClusterHealthy } from "./scenarios.ts";
 import type { SimulatedFaults } from "./simulated-faults.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { allowsIngress } from "../../../support/kubernetes/network-policy.ts";
+import { allowsIngress } from "#/test/support/kubernetes/network-policy.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

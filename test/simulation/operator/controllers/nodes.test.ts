@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
-import { NODE_ROLE } from "../../../support/kubernetes/chart-role.ts";
-import { PLAIN } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { ANNOTATIONS, LABELS } from "#/operator/types/names.ts";
+import { NODE_ROLE } from "#/test/support/kubernetes/chart-role.ts";
+import { PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import type { SimulatedNodes } from "./simulated-nodes.ts";
 import { Simulation } from "./simulation.ts";

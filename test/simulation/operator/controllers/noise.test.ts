@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
 import { BAD_IMAGE } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { SCENARIOS } from "./scenarios.ts";

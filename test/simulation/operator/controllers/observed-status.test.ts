@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { restoreProgress } from "../../../../operator/plugin/restore-progress.ts";
-import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
-import { findCondition, timestamp } from "../../../../operator/types/condition.ts";
-import { AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { restoreProgress } from "#/operator/plugin/restore-progress.ts";
+import { incarnationOf } from "#/operator/types/cluster/incarnation.ts";
+import { findCondition, timestamp } from "#/operator/types/condition.ts";
+import { AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { pluginProblems } from "./plugin-problems.ts";
 import { BAD_CLASS, CRASHING_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
-import type { EtcdClusterSpecInput } from "../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import type { EtcdRestore } from "../../../../operator/types/restore/etcd-restore.ts";
-import { ANNOTATIONS, finalBackupName } from "../../../../operator/types/names.ts";
-import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { EtcdBackup } from "#/operator/types/backup/etcd-backup.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import type { EtcdRestore } from "#/operator/types/restore/etcd-restore.ts";
+import { ANNOTATIONS, finalBackupName } from "#/operator/types/names.ts";
+import { etcdBackup, etcdCluster, etcdRestore, etcdUser, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { collectEvents, restoredCopy, deleteWithCascade, recreateAll, type Cascade } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";

@@ -1,4 +1,4 @@
-import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
+import type { StoredObject } from "#/test/support/fake-kube/json-object.ts";
 import type { Simulation } from "./simulation.ts";
 import { RESOURCES, type Resource } from "./stored-objects.ts";
 

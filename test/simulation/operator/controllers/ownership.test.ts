@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { podDisruptionBudget } from "../../../../operator/resources/workload/pod-disruption-budget.ts";
-import { serviceAccount } from "../../../../operator/resources/workload/service-account.ts";
-import { statefulSet } from "../../../../operator/resources/workload/stateful-set.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../support/operator/operator-platform.ts";
-import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
+import { podDisruptionBudget } from "#/operator/resources/workload/pod-disruption-budget.ts";
+import { serviceAccount } from "#/operator/resources/workload/service-account.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
+import type { StoredObject } from "#/test/support/fake-kube/json-object.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE, type Resource } from "./stored-objects.ts";
 

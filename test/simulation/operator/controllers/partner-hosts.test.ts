@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
+import { findCondition } from "#/operator/types/condition.ts";
 import { Simulation } from "./simulation.ts";
 import { createFirstSite, createSite, partnerOf, waitForRoles } from "./two-sites.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { CHART_ROLE } from "../../../support/kubernetes/chart-role.ts";
+import { CHART_ROLE } from "#/test/support/kubernetes/chart-role.ts";
 import { Simulation } from "./simulation.ts";
 import { SCENARIOS } from "./scenarios.ts";
 

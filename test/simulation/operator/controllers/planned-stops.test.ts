@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { PLAIN } from "../../../support/operator/operator-objects.ts";
+import { PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { BAD_IMAGE } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,11 +1,11 @@
 import { expect, test, vi } from "vitest";
-import type { recordStatus as realRecordStatus } from "../../../../operator/controllers/cluster/steps/record-status.ts";
-import type { scheduledBackup as realScheduledBackup } from "../../../../operator/resources/backup/requested-backup.ts";
+import type { recordStatus as realRecordStatus } from "#/operator/controllers/cluster/steps/record-status.ts";
+import type { scheduledBackup as realScheduledBackup } from "#/operator/resources/backup/requested-backup.ts";
 import { runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { SCENARIOS } from "./scenarios.ts";
 
 // Neither of these bugs has any effect unless the operator crashes.
-vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async (original) => {
+vi.mock("#/operator/controllers/cluster/steps/record-status.ts", async (original) => {
   const { recordStatus, ...others } = await original<{ recordStatus: typeof realRecordStatus }>();
   return {
     ...others,
@@ -19,7 +19,7 @@ vi.mock("../../../../operator/controllers/cluster/steps/record-status.ts", async
       ),
   };
 });
-vi.mock("../../../../operator/resources/backup/requested-backup.ts", async (original) => {
+vi.mock("#/operator/resources/backup/requested-backup.ts", async (original) => {
   const { finalBackup, scheduledBackup } = await original<{
     finalBackup: unknown;
     scheduledBackup: typeof realScheduledBackup;

@@ -1,4 +1,4 @@
-import { findProblems } from "../../../../operator/plugin/status/problems.ts";
+import { findProblems } from "#/operator/plugin/status/problems.ts";
 
 /** Returns what `kubectl kvorum status` lists under "Needs attention", for a user who may not list pods. */
 export function pluginProblems({ objects, clock }, name = "x") {

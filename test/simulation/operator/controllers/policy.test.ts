@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { PLAIN } from "../../../support/operator/operator-objects.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { mountsPolicy } from "#/operator/resources/pod/policy-mount.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
+import { PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE } from "./stored-objects.ts";

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { secretCertificate, secretTrustedCAs, type SecretData } from "../../../../operator/certificates/secret-data.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { clusterCertificates } from "../../../../operator/resources/tls/cluster-certificates.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { secretCertificate, secretTrustedCAs, type SecretData } from "#/operator/certificates/secret-data.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { clusterCertificates } from "#/operator/resources/tls/cluster-certificates.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { secretData } from "../../../../operator/certificates/secret-data.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { CertificateRequest } from "../../../../server/security/x509/issue-certificate.ts";
+import { secretData } from "#/operator/certificates/secret-data.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { CertificateRequest } from "#/server/security/x509/issue-certificate.ts";
 import {
   PROVIDED_SECRETS,
   providedTlsSecret,
   createCompanyCA,
   type CompanyCA,
-} from "../../../support/operator/provided-secrets.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+} from "#/test/support/operator/provided-secrets.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { EtcdBackup } from "#/operator/types/backup/etcd-backup.ts";
 import { Simulation } from "./simulation.ts";
 import {
   requestRecovery,

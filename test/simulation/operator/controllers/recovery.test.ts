@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { covers } from "../../../../operator/kube/covers.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
+import { covers } from "#/operator/kube/covers.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { StoredObject } from "#/test/support/fake-kube/json-object.ts";
 import { Simulation } from "./simulation.ts";
 import { requestRecovery, createHealthyCluster, isClusterHealthy, loseQuorum } from "./scenarios.ts";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import type { KubeWrite } from "../../../support/fake-kube/memory-client.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { KubeWrite } from "#/test/support/fake-kube/memory-client.ts";
 import { runScenario } from "./run-scenario.ts";
 import { differences, endState } from "./end-state.ts";
 import { Simulation } from "./simulation.ts";

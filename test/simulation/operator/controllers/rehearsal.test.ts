@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { seriesValue } from "../../../../operator/types/metrics-text.ts";
-import { etcdBackupSchedule } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { etcdBackupSchedule } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

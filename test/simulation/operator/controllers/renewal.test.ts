@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { PLAIN } from "../../../support/operator/operator-objects.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { EVERY_KILL_POINT, runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { BAD_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import type { Condition } from "../../../../operator/types/condition.ts";
-import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
-import { etcdBackup } from "../../../support/operator/operator-objects.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import type { Condition } from "#/operator/types/condition.ts";
+import { ANNOTATIONS, LABELS } from "#/operator/types/names.ts";
+import { etcdBackup } from "#/test/support/operator/operator-objects.ts";
 import { collectEvents } from "./other-tools.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy, SCENARIOS } from "./scenarios.ts";

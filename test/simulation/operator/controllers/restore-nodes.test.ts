@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition, isTrue } from "../../../../operator/types/condition.ts";
-import { PLAIN, etcdBackup, etcdRestore } from "../../../support/operator/operator-objects.ts";
+import { findCondition, isTrue } from "#/operator/types/condition.ts";
+import { PLAIN, etcdBackup, etcdRestore } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { isIssuedBy, secretCertificate, secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { etcdCluster, etcdUser } from "../../../support/operator/operator-objects.ts";
+import { isIssuedBy, secretCertificate, secretTrustedCAs } from "#/operator/certificates/secret-data.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { deleteWithCascade, restoredCopy } from "./other-tools.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";

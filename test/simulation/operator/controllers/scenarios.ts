@@ -1,10 +1,10 @@
-import type { EtcdBackup } from "../../../../operator/types/backup/etcd-backup.ts";
-import type { EtcdClusterSpecInput } from "../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import type { EtcdRestore } from "../../../../operator/types/restore/etcd-restore.ts";
-import type { EtcdUser } from "../../../../operator/types/user/etcd-user.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { incarnationOf } from "../../../../operator/types/cluster/incarnation.ts";
-import { AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import type { EtcdBackup } from "#/operator/types/backup/etcd-backup.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import type { EtcdRestore } from "#/operator/types/restore/etcd-restore.ts";
+import type { EtcdUser } from "#/operator/types/user/etcd-user.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { incarnationOf } from "#/operator/types/cluster/incarnation.ts";
+import { AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
 import {
   BUCKET,
   etcdBackup,
@@ -14,7 +14,7 @@ import {
   etcdRestore,
   etcdUser,
   PLAIN,
-} from "../../../support/operator/operator-objects.ts";
+} from "#/test/support/operator/operator-objects.ts";
 import type { Simulation } from "./simulation.ts";
 
 /** A user's request or a failure that the operator has to handle. */

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { isTrue } from "../../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
+import { isTrue } from "#/operator/types/condition.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 import { RESOURCES } from "./stored-objects.ts";

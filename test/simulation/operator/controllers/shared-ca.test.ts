@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { isIssuedBy, secretCertificate, secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
-import { CA_LIFETIME_MS, DAY_MS } from "../../../../operator/plan/tls/certificate-lifetime.ts";
-import { caCertificate } from "../../../../operator/resources/tls/cluster-certificates.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { isIssuedBy, secretCertificate, secretTrustedCAs } from "#/operator/certificates/secret-data.ts";
+import { CA_LIFETIME_MS, DAY_MS } from "#/operator/plan/tls/certificate-lifetime.ts";
+import { caCertificate } from "#/operator/resources/tls/cluster-certificates.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createFirstSite, createSite, partnerOf } from "./two-sites.ts";
 

@@ -1,15 +1,15 @@
-import { podEtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
-import { hasJumpHold } from "../../../../operator/resources/pod/jump-hold.ts";
-import { mountsPolicy } from "../../../../operator/resources/pod/policy-mount.ts";
-import { LABELS, ordinalOfPod, podName, POLICY_FILE_KEY, policyConfigName } from "../../../../operator/types/names.ts";
-import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
-import { isTrue, timestamp, type Condition } from "../../../../operator/types/condition.ts";
-import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
+import { podEtcdRelease } from "#/operator/resources/pod/etcd-release.ts";
+import { hasJumpHold } from "#/operator/resources/pod/jump-hold.ts";
+import { mountsPolicy } from "#/operator/resources/pod/policy-mount.ts";
+import { LABELS, ordinalOfPod, podName, POLICY_FILE_KEY, policyConfigName } from "#/operator/types/names.ts";
+import { quantityValue } from "#/operator/types/schema/quantity.ts";
+import { isTrue, timestamp, type Condition } from "#/operator/types/condition.ts";
+import type { StoredObject } from "#/test/support/fake-kube/json-object.ts";
 import { flagValue, SimulatedJobs } from "./simulated-jobs.ts";
 import { IMAGE_WITHOUT_HOLD, type SimulatedMembers } from "./simulated-members.ts";
 import { SimulatedNodes } from "./simulated-nodes.ts";
 import { NAMESPACE, type StoredObjects } from "./stored-objects.ts";
-import { parseAutoCompaction } from "../../../../server/process/config/features/auto-compaction.ts";
+import { parseAutoCompaction } from "#/server/process/config/features/auto-compaction.ts";
 
 /** A finalizer that keeps a deleted object until it is out of use. It models kubelets and PVC protection. */
 const IN_USE_FINALIZER = "simulation/in-use";

@@ -1,4 +1,4 @@
-import type { Verification } from "../../../../operator/types/cluster/fault-report.ts";
+import type { Verification } from "#/operator/types/cluster/fault-report.ts";
 import type { PodProcess } from "./simulated-members.ts";
 
 const FINDING = { file: "/var/lib/kvorum/1.val", reason: "the value file is corrupt", key: "k", revision: 2 };

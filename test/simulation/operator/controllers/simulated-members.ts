@@ -1,19 +1,19 @@
 import { hash, X509Certificate } from "node:crypto";
-import type { EtcdRelease } from "../../../../operator/resources/pod/etcd-release.ts";
-import type { EndpointClients } from "../../../../operator/etcd/endpoint-clients.ts";
-import type { PeerResponse } from "../../../../operator/etcd/peer-request.ts";
-import type { Permit, SignedPermit } from "../../../../operator/etcd/permit.ts";
-import type { CompactionHold } from "../../../../operator/types/cluster/compaction-hold.ts";
-import { hexId, parseHexId, type HexId } from "../../../../operator/types/hex-id.ts";
-import type { AuthStore } from "../../../../server/state/auth/auth-store.ts";
-import { faultStatus } from "../../../../server/lib/rpc/fault-status.ts";
-import { REVISION_BUMP } from "../../../../operator/types/restore/restored-marker.ts";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
+import type { EtcdRelease } from "#/operator/resources/pod/etcd-release.ts";
+import type { EndpointClients } from "#/operator/etcd/endpoint-clients.ts";
+import type { PeerResponse } from "#/operator/etcd/peer-request.ts";
+import type { Permit, SignedPermit } from "#/operator/etcd/permit.ts";
+import type { CompactionHold } from "#/operator/types/cluster/compaction-hold.ts";
+import { hexId, parseHexId, type HexId } from "#/operator/types/hex-id.ts";
+import type { AuthStore } from "#/server/state/auth/auth-store.ts";
+import { faultStatus } from "#/server/lib/rpc/fault-status.ts";
+import { REVISION_BUMP } from "#/operator/types/restore/restored-marker.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
 import { SimulatedFaults } from "./simulated-faults.ts";
 import { replicate } from "./simulated-replication.ts";
 import { InvariantViolation, SimulatedRaft } from "./simulated-raft.ts";
 import { SimulatedSpace } from "./simulated-space.ts";
-import { authHandlers } from "../../../support/operator/auth-handlers.ts";
+import { authHandlers } from "#/test/support/operator/auth-handlers.ts";
 
 /** The index up to which every member has committed and applied its log. */
 export const APPLIED_INDEX = 10;

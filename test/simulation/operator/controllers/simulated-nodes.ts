@@ -1,6 +1,6 @@
-import { LABELS, MEMBER_COMPONENT } from "../../../../operator/types/names.ts";
-import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-object.ts";
-import type { Target } from "../../../support/fake-kube/object-store.ts";
+import { LABELS, MEMBER_COMPONENT } from "#/operator/types/names.ts";
+import type { JsonObject, StoredObject } from "#/test/support/fake-kube/json-object.ts";
+import type { Target } from "#/test/support/fake-kube/object-store.ts";
 import type { SimulatedMembers } from "./simulated-members.ts";
 import type { StoredObjects } from "./stored-objects.ts";
 

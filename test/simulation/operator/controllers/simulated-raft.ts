@@ -1,8 +1,8 @@
-import { ReplaceResponse_Phase } from "../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { AuthStore } from "../../../../server/state/auth/auth-store.ts";
-import { WriteBuffer } from "../../../../server/storage/backend/write-buffer.ts";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { hexId, type HexId } from "../../../../operator/types/hex-id.ts";
+import { ReplaceResponse_Phase } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { AuthStore } from "#/server/state/auth/auth-store.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { hexId, type HexId } from "#/operator/types/hex-id.ts";
 
 /**
  * etcd rejects a membership change until every member has been connected for this long, so the operator must wait after

@@ -1,5 +1,5 @@
-import type { HexId } from "../../../../operator/types/hex-id.ts";
-import { AlarmRequest_AlarmAction, AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import type { HexId } from "#/operator/types/hex-id.ts";
+import { AlarmRequest_AlarmAction, AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
 import { InvariantViolation } from "./simulated-raft.ts";
 
 /** The number of simulation steps that one defragmentation takes. */

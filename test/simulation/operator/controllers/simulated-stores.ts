@@ -1,8 +1,8 @@
-import { findLatestBackup } from "../../../../operator/backup/operations/find-latest-backup.ts";
-import { manifestKey } from "../../../../operator/types/backup/backup-layout.ts";
-import { ARCHIVE_ENDPOINT, formatManifest } from "../../../../operator/types/backup/manifest.ts";
-import { isTransientJobError } from "../../../../operator/types/jobs/job-error-code.ts";
-import { uploadResult } from "../../../support/backup/upload-result.ts";
+import { findLatestBackup } from "#/operator/backup/operations/find-latest-backup.ts";
+import { manifestKey } from "#/operator/types/backup/backup-layout.ts";
+import { ARCHIVE_ENDPOINT, formatManifest } from "#/operator/types/backup/manifest.ts";
+import { isTransientJobError } from "#/operator/types/jobs/job-error-code.ts";
+import { uploadResult } from "#/test/support/backup/upload-result.ts";
 
 /** The URL by which Jobs know the store `s`. */
 export const DEFAULT_STORE = "s3://backups/team";

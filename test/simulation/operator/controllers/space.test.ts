@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { StoredObject } from "#/test/support/fake-kube/json-object.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { BAD_IMAGE, NON_EXPANDING_CLASS } from "./simulated-environment.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { clusterSample } from "../../../../operator/controllers/cluster/cluster-sample.ts";
-import { ClusterMetrics } from "../../../../operator/observability/cluster-metrics.ts";
-import { Registry } from "../../../../operator/observability/registry.ts";
-import { expressionsIn, needsStandby, selectorsOf } from "../../../support/metrics/prometheus.ts";
+import { clusterSample } from "#/operator/controllers/cluster/cluster-sample.ts";
+import { ClusterMetrics } from "#/operator/observability/cluster-metrics.ts";
+import { Registry } from "#/operator/observability/registry.ts";
+import { expressionsIn, needsStandby, selectorsOf } from "#/test/support/metrics/prometheus.ts";
 import { Simulation } from "./simulation.ts";
 import { addStandby, createFirstSite } from "./two-sites.ts";
 

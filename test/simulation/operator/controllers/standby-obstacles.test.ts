@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { REPORT_RENEWAL_MS } from "../../../../operator/plan/cluster/partner/operator-report.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdUser } from "../../../support/operator/operator-objects.ts";
+import { REPORT_RENEWAL_MS } from "#/operator/plan/cluster/partner/operator-report.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { addStandby, createFirstSite, requestSwitchover, waitForRoles } from "./two-sites.ts";
 

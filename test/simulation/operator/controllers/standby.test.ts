@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdBackupSchedule, etcdUser } from "../../../support/operator/operator-objects.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdBackupSchedule, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import {

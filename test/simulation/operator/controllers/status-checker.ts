@@ -1,8 +1,8 @@
-import { findCondition, isTrue } from "../../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { ANNOTATIONS, LABELS, MEMBER_COMPONENT } from "../../../../operator/types/names.ts";
-import { quantityValue } from "../../../../operator/types/schema/quantity.ts";
-import type { StoredObject } from "../../../support/fake-kube/json-object.ts";
+import { findCondition, isTrue } from "#/operator/types/condition.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { ANNOTATIONS, LABELS, MEMBER_COMPONENT } from "#/operator/types/names.ts";
+import { quantityValue } from "#/operator/types/schema/quantity.ts";
+import type { StoredObject } from "#/test/support/fake-kube/json-object.ts";
 import type { Simulation } from "./simulation.ts";
 import { InvariantViolation } from "./simulated-raft.ts";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { CLUSTER_CONDITIONS } from "../../../../operator/types/cluster/cluster-condition-types.ts";
-import { ANNOTATIONS } from "../../../../operator/types/names.ts";
-import { etcdBackup, etcdCluster, etcdUser } from "../../../support/operator/operator-objects.ts";
+import { CLUSTER_CONDITIONS } from "#/operator/types/cluster/cluster-condition-types.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
+import { etcdBackup, etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { damageDisk } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import { addStandby, createFirstSite } from "./two-sites.ts";

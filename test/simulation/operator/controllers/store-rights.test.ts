@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
+import { findCondition } from "#/operator/types/condition.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -7,7 +7,7 @@ import {
   etcdBackupStore,
   etcdRestore,
   etcdUser,
-} from "../../../support/operator/operator-objects.ts";
+} from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 

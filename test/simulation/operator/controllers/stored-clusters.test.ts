@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { covers } from "../../../../operator/kube/covers.ts";
-import { podDisruptionBudget } from "../../../../operator/resources/workload/pod-disruption-budget.ts";
-import { serviceAccount } from "../../../../operator/resources/workload/service-account.ts";
-import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
-import { allowsIngress } from "../../../support/kubernetes/network-policy.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { covers } from "#/operator/kube/covers.ts";
+import { podDisruptionBudget } from "#/operator/resources/workload/pod-disruption-budget.ts";
+import { serviceAccount } from "#/operator/resources/workload/service-account.ts";
+import { ANNOTATIONS, LABELS } from "#/operator/types/names.ts";
+import { allowsIngress } from "#/test/support/kubernetes/network-policy.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy, loseQuorum, requestRecovery } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import { NAMESPACE } from "./stored-objects.ts";

@@ -1,6 +1,6 @@
-import type { JsonObject, StoredObject } from "../../../support/fake-kube/json-object.ts";
-import type { Writer } from "../../../support/fake-kube/managed-fields.ts";
-import type { ObjectStore, Target } from "../../../support/fake-kube/object-store.ts";
+import type { JsonObject, StoredObject } from "#/test/support/fake-kube/json-object.ts";
+import type { Writer } from "#/test/support/fake-kube/managed-fields.ts";
+import type { ObjectStore, Target } from "#/test/support/fake-kube/object-store.ts";
 
 /** The only namespace in a simulation. */
 export const NAMESPACE = "ns";

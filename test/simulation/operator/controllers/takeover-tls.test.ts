@@ -1,9 +1,9 @@
 import { X509Certificate } from "node:crypto";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { secretCertificate, secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdUser } from "../../../support/operator/operator-objects.ts";
-import { createSourceCA, issueFrom, tlsSecretData } from "../../../support/tls/source-certificates.ts";
+import { secretCertificate, secretTrustedCAs } from "#/operator/certificates/secret-data.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdUser } from "#/test/support/operator/operator-objects.ts";
+import { createSourceCA, issueFrom, tlsSecretData } from "#/test/support/tls/source-certificates.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 import { clientCA, finishAndStopSource, PEER_URL, peerCA, requestTlsTakeover } from "./tls-source.ts";

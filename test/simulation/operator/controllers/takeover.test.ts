@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { namespaceUrl } from "../../../../operator/etcd/namespace-url.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { namespaceUrl } from "#/operator/etcd/namespace-url.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { EVERY_KILL_POINT, runScenario, findDivergingKillPoints } from "./run-scenario.ts";
 import { Simulation } from "./simulation.ts";
 import { isClusterHealthy } from "./scenarios.ts";

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { podTlsMode } from "../../../../operator/resources/tls/tls-mode.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster, PLAIN } from "../../../support/operator/operator-objects.ts";
+import { podTlsMode } from "#/operator/resources/tls/tls-mode.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { podTlsMode } from "../../../../operator/resources/tls/tls-mode.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
+import { podTlsMode } from "#/operator/resources/tls/tls-mode.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

@@ -1,6 +1,6 @@
 import { X509Certificate } from "node:crypto";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
-import { createSourceCA, issueFrom, tlsSecretData } from "../../../support/tls/source-certificates.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { createSourceCA, issueFrom, tlsSecretData } from "#/test/support/tls/source-certificates.ts";
 import { isClusterHealthy } from "./scenarios.ts";
 
 export const PEER_URL = "https://etcd-0.etcd.ns.svc.cluster.local:2380";

@@ -1,6 +1,6 @@
-import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { caCertificate } from "../../../../operator/resources/tls/cluster-certificates.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { caCertificate } from "#/operator/resources/tls/cluster-certificates.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 
 export const partnerOf = (name) => ({ name: name === "x" ? "y" : "x", namespace: "ns", peers: [] });

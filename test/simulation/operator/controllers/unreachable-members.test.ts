@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { PLAIN } from "../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { secretTrustedCAs } from "../../../../operator/certificates/secret-data.ts";
-import { KubeError } from "../../../../operator/kube/kube-error.ts";
-import { PROVIDED_SECRETS, providedTlsSecret, createCompanyCA } from "../../../support/operator/provided-secrets.ts";
-import { etcdUser } from "../../../support/operator/operator-objects.ts";
+import { secretTrustedCAs } from "#/operator/certificates/secret-data.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
+import { PROVIDED_SECRETS, providedTlsSecret, createCompanyCA } from "#/test/support/operator/provided-secrets.ts";
+import { etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "./simulation.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { secretCertificate } from "../../../../operator/certificates/secret-data.ts";
-import { findCondition } from "../../../../operator/types/condition.ts";
-import { etcdCluster, etcdUser } from "../../../support/operator/operator-objects.ts";
+import { secretCertificate } from "#/operator/certificates/secret-data.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster } from "./scenarios.ts";
 import { Simulation } from "./simulation.ts";
 

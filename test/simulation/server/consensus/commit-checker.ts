@@ -1,9 +1,9 @@
-import { assert, must } from "../../../../server/lib/base/assert.ts";
-import type { Index, NodeId, Term } from "../../../../server/lib/base/ids.ts";
-import { EntryType } from "../../../../server/lib/proto/raft-message.ts";
-import type { ConfState } from "../../../../server/lib/proto/raft-message.ts";
-import type { BasicStatus } from "../../../../server/consensus/raft/status.ts";
-import type { Storage } from "../../../../server/consensus/raft/storage.ts";
+import { assert, must } from "#/server/lib/base/assert.ts";
+import type { Index, NodeId, Term } from "#/server/lib/base/ids.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import type { ConfState } from "#/server/lib/proto/raft-message.ts";
+import type { BasicStatus } from "#/server/consensus/raft/status.ts";
+import type { Storage } from "#/server/consensus/raft/storage.ts";
 
 /**
  * Looks at the disks at the moment when a member is the first to commit an entry. It therefore finds a premature commit

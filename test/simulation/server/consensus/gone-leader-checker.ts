@@ -1,8 +1,8 @@
-import { assert } from "../../../../server/lib/base/assert.ts";
-import { NO_NODE } from "../../../../server/lib/base/ids.ts";
-import type { NodeId, Term } from "../../../../server/lib/base/ids.ts";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import type { Message } from "../../../../server/lib/proto/raft-message.ts";
+import { assert } from "#/server/lib/base/assert.ts";
+import { NO_NODE } from "#/server/lib/base/ids.ts";
+import type { NodeId, Term } from "#/server/lib/base/ids.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import type { Message } from "#/server/lib/proto/raft-message.ts";
 
 const LEADER_MESSAGES: ReadonlySet<MessageType> = new Set([MessageType.App, MessageType.Heartbeat, MessageType.Snap]);
 const ALLOWED_CONTEXTS = new Set(["CampaignLeaderGone", "CampaignTransfer"]);

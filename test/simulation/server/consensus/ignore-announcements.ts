@@ -1,5 +1,5 @@
 import { onTestFinished } from "vitest";
-import { Log } from "../../../../server/consensus/raft/log.ts";
+import { Log } from "#/server/consensus/raft/log.ts";
 
 /** Plants a bug until the test ends: every leader assumes that no follower has committed more than it has. */
 export function ignoreAnnouncements(): void {

@@ -1,7 +1,7 @@
-import { assert } from "../../../../server/lib/base/assert.ts";
-import type { NodeId, Term } from "../../../../server/lib/base/ids.ts";
-import { EntryType, MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import type { Entry, Message } from "../../../../server/lib/proto/raft-message.ts";
+import { assert } from "#/server/lib/base/assert.ts";
+import type { NodeId, Term } from "#/server/lib/base/ids.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import type { Entry, Message } from "#/server/lib/proto/raft-message.ts";
 
 /** Checks the proposals that are bound to a term. A member may repeat a lost proposal only because these rules hold. */
 export class ProposalChecker {

@@ -1,6 +1,6 @@
-import { assert } from "../../../../server/lib/base/assert.ts";
-import type { Index, NodeId, Term } from "../../../../server/lib/base/ids.ts";
-import type { Entry } from "../../../../server/lib/proto/raft-message.ts";
+import { assert } from "#/server/lib/base/assert.ts";
+import type { Index, NodeId, Term } from "#/server/lib/base/ids.ts";
+import type { Entry } from "#/server/lib/proto/raft-message.ts";
 
 /** A member's log as seen from outside, including entries that have not been written yet. */
 export interface VisibleLog {

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { ignoreAnnouncements } from "./ignore-announcements.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulationStats } from "./simulated-cluster.ts";
-import { searchSize } from "../../../support/harness/test-seed.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const SEEDS_PER_TEST = searchSize(50);
 const TESTS = 6;

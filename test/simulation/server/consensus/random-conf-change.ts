@@ -1,11 +1,11 @@
-import type { NodeId } from "../../../../server/lib/base/ids.ts";
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import { ConfChangeTransition, ConfChangeType } from "../../../../server/lib/proto/raft-message.ts";
-import type { ConfChangeSingle } from "../../../../server/lib/proto/raft-message.ts";
-import { leaveJointChange } from "../../../../server/consensus/raft/conf-change.ts";
-import type { AnyConfChange } from "../../../../server/consensus/raft/conf-change.ts";
-import { isJoint } from "../../../../server/consensus/raft/configuration.ts";
-import type { Configuration } from "../../../../server/consensus/raft/configuration.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { ConfChangeTransition, ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import type { ConfChangeSingle } from "#/server/lib/proto/raft-message.ts";
+import { leaveJointChange } from "#/server/consensus/raft/conf-change.ts";
+import type { AnyConfChange } from "#/server/consensus/raft/conf-change.ts";
+import { isJoint } from "#/server/consensus/raft/configuration.ts";
+import type { Configuration } from "#/server/consensus/raft/configuration.ts";
 
 /**
  * How disruptive the changes are. A "gentle" change keeps a majority of the previous voters. A "rough" change may

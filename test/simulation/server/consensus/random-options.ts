@@ -1,4 +1,4 @@
-import type { Random } from "../../../../server/lib/base/prng.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 import type { MemberOptions } from "./simulated-member.ts";
 
 /** The switches as `makeRaft` sets them for a server with the default flags. */

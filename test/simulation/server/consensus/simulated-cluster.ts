@@ -1,10 +1,10 @@
-import { assert, must } from "../../../../server/lib/base/assert.ts";
-import { NO_NODE } from "../../../../server/lib/base/ids.ts";
-import type { Index, NodeId } from "../../../../server/lib/base/ids.ts";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import { EntryType, MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import type { ConfState, Message, Snapshot } from "../../../../server/lib/proto/raft-message.ts";
+import { assert, must } from "#/server/lib/base/assert.ts";
+import { NO_NODE } from "#/server/lib/base/ids.ts";
+import type { Index, NodeId } from "#/server/lib/base/ids.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import type { ConfState, Message, Snapshot } from "#/server/lib/proto/raft-message.ts";
 import { CommitChecker } from "./commit-checker.ts";
 import { ProposalChecker } from "./proposal-checker.ts";
 import { RaftChecker } from "./raft-checker.ts";

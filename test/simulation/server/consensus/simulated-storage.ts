@@ -1,5 +1,5 @@
-import type { HardState, Snapshot } from "../../../../server/lib/proto/raft-message.ts";
-import { MemoryStorage } from "../../../../server/consensus/raft/memory-storage.ts";
+import type { HardState, Snapshot } from "#/server/lib/proto/raft-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
 
 /**
  * A member's disk. When Raft requests a snapshot to send, the disk returns the application's latest state. That

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { must } from "../../../../server/lib/base/assert.ts";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
 import { FailingCluster, faults } from "./failing-cluster.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 

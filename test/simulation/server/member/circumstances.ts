@@ -1,5 +1,5 @@
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import { FEATURE_GATES } from "../../../../server/process/config/flags/feature-gates.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { FEATURE_GATES } from "#/server/process/config/flags/feature-gates.ts";
 
 /** The feature gates that affect a simulated member. */
 const GATES = [

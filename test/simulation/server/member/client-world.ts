@@ -1,4 +1,4 @@
-import type { Random } from "../../../../server/lib/base/prng.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 

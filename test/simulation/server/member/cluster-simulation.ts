@@ -1,8 +1,8 @@
-import { seededRandom, type Random } from "../../../../server/lib/base/prng.ts";
-import type { InitialMember } from "../../../../server/member/data-dir/bootstrap/bootstrap.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
-import type { LogFields } from "../../../../server/lib/ports/logger.ts";
-import type { ConfState, Entry } from "../../../../server/lib/proto/raft-message.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import type { InitialMember } from "#/server/member/data-dir/bootstrap/bootstrap.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import type { LogFields } from "#/server/lib/ports/logger.ts";
+import type { ConfState, Entry } from "#/server/lib/proto/raft-message.ts";
 import { MILD_SETTINGS, randomCircumstances, type Circumstances } from "./circumstances.ts";
 import { ConfigurationChecker } from "./configuration-checker.ts";
 import { DurabilityChecker } from "./durability-checker.ts";

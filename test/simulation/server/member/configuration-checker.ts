@@ -1,5 +1,5 @@
-import type { Index } from "../../../../server/lib/base/ids.ts";
-import type { LogFields } from "../../../../server/lib/ports/logger.ts";
+import type { Index } from "#/server/lib/base/ids.ts";
+import type { LogFields } from "#/server/lib/ports/logger.ts";
 import { Violation } from "./history.ts";
 
 interface AppliedConfiguration {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
 import { SmallCluster } from "./small-cluster.ts";
 
 /** With these settings, 20 writes move the start of the log past a member that is away. */

@@ -1,7 +1,7 @@
-import type { Index, NodeId, Term } from "../../../../server/lib/base/ids.ts";
-import type { RecoveredLog } from "../../../../server/lib/ports/log.ts";
-import type { ConfState, Entry } from "../../../../server/lib/proto/raft-message.ts";
-import type { Wal } from "../../../../server/storage/wal/wal.ts";
+import type { Index, NodeId, Term } from "#/server/lib/base/ids.ts";
+import type { RecoveredLog } from "#/server/lib/ports/log.ts";
+import type { ConfState, Entry } from "#/server/lib/proto/raft-message.ts";
+import type { Wal } from "#/server/storage/wal/wal.ts";
 import { Violation } from "./history.ts";
 
 /** The entries that a member's WAL has reported as synced, or that the member has recovered from it. */

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { NodeConfig } from "../../../../server/member/assembly/node-options.ts";
-import type { Command } from "../../../../server/member/tasks/command.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import type { NodeConfig } from "#/server/member/assembly/node-options.ts";
+import type { Command } from "#/server/member/tasks/command.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { FailingCluster, faults, longestMs } from "./failing-cluster.ts";
 
 const ROUND_TRIP_MS = 100;

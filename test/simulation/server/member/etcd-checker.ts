@@ -1,6 +1,6 @@
-import type { Index } from "../../../../server/lib/base/ids.ts";
-import type { ApplyBatch } from "../../../../server/lib/ports/log.ts";
-import { EntryType } from "../../../../server/lib/proto/raft-message.ts";
+import type { Index } from "#/server/lib/base/ids.ts";
+import type { ApplyBatch } from "#/server/lib/ports/log.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
 import { Violation } from "./history.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 

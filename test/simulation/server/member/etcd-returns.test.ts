@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
 import { EtcdChecker } from "./etcd-checker.ts";
 import type { MemberWorld, SimulatedMember } from "./simulated-member.ts";
 import { SmallCluster } from "./small-cluster.ts";

@@ -1,4 +1,4 @@
-import type { Revision } from "../../../../server/lib/base/ids.ts";
+import type { Revision } from "#/server/lib/base/ids.ts";
 import { Violation, type History } from "./history.ts";
 
 /**

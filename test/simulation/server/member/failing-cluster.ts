@@ -1,9 +1,9 @@
-import { must } from "../../../../server/lib/base/assert.ts";
-import { DomainError } from "../../../../server/lib/base/domain-error.ts";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import type { NodeConfig } from "../../../../server/member/assembly/node-options.ts";
-import type { RequestContext } from "../../../../server/member/tasks/proposals.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import type { NodeConfig } from "#/server/member/assembly/node-options.ts";
+import type { RequestContext } from "#/server/member/tasks/proposals.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import { SmallCluster } from "./small-cluster.ts";
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
 import { FailingCluster, faults, longestMs } from "./failing-cluster.ts";
 
 const SEEDS = [1, 2, 3, 4, 5];

@@ -1,4 +1,4 @@
-import type { Random } from "../../../../server/lib/base/prng.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 
 /**
  * The times at which a member's behavior changes: a pause or a silence is noticed, the member is impaired, an election

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { LeaseKeepAliveResponse } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import type { LeaseKeepAliveResponse } from "#/server/lib/proto/gen/rpc_pb.js";
 import { FailingCluster } from "./failing-cluster.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import { openStream } from "./stream-client.ts";

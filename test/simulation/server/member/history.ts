@@ -1,5 +1,5 @@
-import type { Revision } from "../../../../server/lib/base/ids.ts";
-import { Event_EventType as EventType, type Event } from "../../../../server/lib/proto/gen/kv_pb.js";
+import type { Revision } from "#/server/lib/base/ids.ts";
+import { Event_EventType as EventType, type Event } from "#/server/lib/proto/gen/kv_pb.js";
 
 /** One change of one key. */
 export interface Change {

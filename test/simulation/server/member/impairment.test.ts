@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { DomainError } from "../../../../server/lib/base/domain-error.ts";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { FailingCluster, faults, longestMs } from "./failing-cluster.ts";
 
 /** The context of a client that tries another member. */

@@ -1,4 +1,4 @@
-import type { LeaseId } from "../../../../server/lib/base/ids.ts";
+import type { LeaseId } from "#/server/lib/base/ids.ts";
 import { Violation, type History } from "./history.ts";
 
 /** The fraction of its TTL that a lease must survive, because a member's clock may run 3% fast. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { DomainError } from "../../../../server/lib/base/domain-error.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
 import { FailingCluster } from "./failing-cluster.ts";
 
 const LEASE = 7n;

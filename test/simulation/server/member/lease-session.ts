@@ -1,5 +1,5 @@
-import type { LeaseId } from "../../../../server/lib/base/ids.ts";
-import type { LeaseKeepAliveResponse } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import type { LeaseId } from "#/server/lib/base/ids.ts";
+import type { LeaseKeepAliveResponse } from "#/server/lib/proto/gen/rpc_pb.js";
 import type { ClientWorld } from "./client-world.ts";
 import type { LeaseChecker } from "./lease-checker.ts";
 import type { SimulatedMember } from "./simulated-member.ts";

@@ -1,4 +1,4 @@
-import type { Revision } from "../../../../server/lib/base/ids.ts";
+import type { Revision } from "#/server/lib/base/ids.ts";
 import { formatChanges, Violation, type Change, type History, type KeyState } from "./history.ts";
 
 /** A call that received a response. Its revision is the store's revision right after the call. */

@@ -1,5 +1,5 @@
-import type { NodeId } from "../../../../server/lib/base/ids.ts";
-import type { Member } from "../../../../server/state/cluster/member.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import type { Member } from "#/server/state/cluster/member.ts";
 import { Violation } from "./history.ts";
 
 /**

@@ -1,9 +1,9 @@
-import { DomainError } from "../../../../server/lib/base/domain-error.ts";
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import type { Member } from "../../../../server/state/cluster/member.ts";
-import type { InitialMember } from "../../../../server/member/data-dir/bootstrap/bootstrap.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import type { Member } from "#/server/state/cluster/member.ts";
+import type { InitialMember } from "#/server/member/data-dir/bootstrap/bootstrap.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
 import type { MemberListChecker } from "./member-list-checker.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { VirtualTime } from "./virtual-time.ts";

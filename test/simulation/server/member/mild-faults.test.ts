@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
 import { FailingCluster, faults } from "./failing-cluster.ts";
 
 const GRANT = { leaseGrant: { ID: 7n, TTL: 3n } };

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { WatchRequestSchema, type WatchResponse } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { WatchRequestSchema, type WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { FailingCluster } from "./failing-cluster.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import { GO_CLIENT, openStream } from "./stream-client.ts";

@@ -1,4 +1,4 @@
-import type { Random } from "../../../../server/lib/base/prng.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 import { faultLengthMs } from "./fault-length.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";

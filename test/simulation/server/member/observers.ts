@@ -1,6 +1,6 @@
-import type { Revision } from "../../../../server/lib/base/ids.ts";
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
+import type { Revision } from "#/server/lib/base/ids.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
 import { eventsToChanges, type Change, type History } from "./history.ts";
 import type { LeaseChecker } from "./lease-checker.ts";
 import type { SimulatedMember } from "./simulated-member.ts";

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { Compare_CompareTarget as CompareTarget } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
-import { withUnreadableRecords } from "../../../support/storage/unreadable-records.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { Compare_CompareTarget as CompareTarget } from "#/server/lib/proto/gen/rpc_pb.js";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
+import { withUnreadableRecords } from "#/test/support/storage/unreadable-records.ts";
 import { FailingCluster } from "./failing-cluster.ts";
 
 /** Starts three members. It collects their handlers for peers, and the address changes that reach their transports. */

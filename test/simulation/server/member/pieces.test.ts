@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { writeAs } from "../../../../server/api/services/write.ts";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { WatchRequestSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
-import { courseSeeds, searchSize } from "../../../support/harness/test-seed.ts";
-import { bytes, TestMachine, text } from "../../../support/storage/test-machine.ts";
+import { writeAs } from "#/server/api/services/write.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { WatchRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
+import { courseSeeds, searchSize } from "#/test/support/harness/test-seed.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 import { SmallCluster } from "./small-cluster.ts";
 import { openStream } from "./stream-client.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { DomainError } from "../../../../server/lib/base/domain-error.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
 import { ignoreAnnouncements } from "../consensus/ignore-announcements.ts";
 import { ClusterSimulation } from "./cluster-simulation.ts";
 import { Violation } from "./history.ts";

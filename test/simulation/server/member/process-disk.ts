@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, DiskLock } from "../../../../server/lib/ports/disk.ts";
+import type { Disk, DiskFile, DiskLock } from "#/server/lib/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
 /** Deliberate bugs that can be added to a disk, to verify that the checkers detect them. */

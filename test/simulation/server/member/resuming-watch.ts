@@ -1,6 +1,6 @@
 import { create } from "@bufbuild/protobuf";
-import type { Revision } from "../../../../server/lib/base/ids.ts";
-import { WatchRequestSchema, type WatchResponse } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import type { Revision } from "#/server/lib/base/ids.ts";
+import { WatchRequestSchema, type WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
 import type { ClientWorld } from "./client-world.ts";
 import { eventsToChanges, Violation } from "./history.ts";
 import type { SimulatedMember } from "./simulated-member.ts";

@@ -1,10 +1,10 @@
-import { ScanAbortedError } from "../../../../server/storage/backend/scan-aborted-error.ts";
-import type { RowStore } from "../../../../server/storage/backend/store.ts";
-import { CheckedRows, hasRows, writeFirstGroups } from "../../../../server/storage/checksums/checked-rows.ts";
-import { readGroups } from "../../../../server/storage/checksums/row-groups.ts";
-import type { Clock } from "../../../../server/lib/ports/clock.ts";
-import { DiskError } from "../../../../server/lib/ports/disk-error.ts";
-import { nextIteration, pause } from "../../../../server/lib/ports/pause.ts";
+import { ScanAbortedError } from "#/server/storage/backend/scan-aborted-error.ts";
+import type { RowStore } from "#/server/storage/backend/store.ts";
+import { CheckedRows, hasRows, writeFirstGroups } from "#/server/storage/checksums/checked-rows.ts";
+import { readGroups } from "#/server/storage/checksums/row-groups.ts";
+import type { Clock } from "#/server/lib/ports/clock.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { nextIteration, pause } from "#/server/lib/ports/pause.ts";
 
 /** The groups are tiny, so that a short run splits and merges many. */
 const LIMITS = { rows: 8, bytes: 2048, stepRows: 6 };

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import type { NodeId } from "../../../../server/lib/base/ids.ts";
-import type { Network } from "../../../../server/lib/ports/network.ts";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import { message, N1, N2, N3, RecordingHandlers } from "../../../support/network/peer-member.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import type { Network } from "#/server/lib/ports/network.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { message, N1, N2, N3, RecordingHandlers } from "#/test/support/network/peer-member.ts";
 import { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedProcess } from "./simulated-process.ts";
 import { VirtualTime } from "./virtual-time.ts";

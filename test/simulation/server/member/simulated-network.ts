@@ -1,18 +1,12 @@
-import { DomainError } from "../../../../server/lib/base/domain-error.ts";
-import type { Index, NodeId } from "../../../../server/lib/base/ids.ts";
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import type {
-  Network,
-  PeerAddress,
-  PeerCalls,
-  PeerVersion,
-  SnapshotBody,
-} from "../../../../server/lib/ports/network.ts";
-import { PeerCallError } from "../../../../server/lib/ports/peer-call-error.ts";
-import type { PeerHandlers } from "../../../../server/lib/ports/peer-handlers.ts";
-import { isKvorumOnlyMessage } from "../../../../server/lib/proto/kvorum-only.ts";
-import { MessageType, type Message } from "../../../../server/lib/proto/raft-message.ts";
-import { makeMessage, type MessageFields } from "../../../../server/consensus/raft/make-message.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import type { Index, NodeId } from "#/server/lib/base/ids.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import type { Network, PeerAddress, PeerCalls, PeerVersion, SnapshotBody } from "#/server/lib/ports/network.ts";
+import { PeerCallError } from "#/server/lib/ports/peer-call-error.ts";
+import type { PeerHandlers } from "#/server/lib/ports/peer-handlers.ts";
+import { isKvorumOnlyMessage } from "#/server/lib/proto/kvorum-only.ts";
+import { MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage, type MessageFields } from "#/server/consensus/raft/make-message.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 

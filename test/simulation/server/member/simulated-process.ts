@@ -1,6 +1,6 @@
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import type { Clock, Timer } from "../../../../server/lib/ports/clock.ts";
-import { PeerCallError } from "../../../../server/lib/ports/peer-call-error.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import type { Clock, Timer } from "#/server/lib/ports/clock.ts";
+import { PeerCallError } from "#/server/lib/ports/peer-call-error.ts";
 import type { VirtualTime } from "./virtual-time.ts";
 
 /** One in this many I/O calls is delayed. The others complete without advancing the simulation's time. */

@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { byteString, bytesOf } from "../../../../server/lib/base/byte-string.ts";
-import type { Random } from "../../../../server/lib/base/prng.ts";
-import { MemoryStore } from "../../../support/storage/memory-store.ts";
-import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../../../../server/storage/backend/store.ts";
-import type { Disk } from "../../../../server/lib/ports/disk.ts";
+import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import type { RowStore, StoreOperation, StoreRange, StoreScan } from "#/server/storage/backend/store.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
 
 /**

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { must } from "../../../../server/lib/base/assert.ts";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { DamageError } from "../../../../server/lib/ports/damage-error.ts";
-import { PeerCallError } from "../../../../server/lib/ports/peer-call-error.ts";
-import { Compare_CompareTarget as CompareTarget } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import { PeerCallError } from "#/server/lib/ports/peer-call-error.ts";
+import { Compare_CompareTarget as CompareTarget } from "#/server/lib/proto/gen/rpc_pb.js";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { FailingCluster, faults } from "./failing-cluster.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 

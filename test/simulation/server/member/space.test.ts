@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { seededRandom, type Random } from "../../../../server/lib/base/prng.ts";
-import type { NodeConfig } from "../../../../server/member/assembly/node-options.ts";
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Command } from "../../../../server/member/tasks/command.ts";
-import { flushLimits } from "../../../../server/member/tasks/store/flush-limits.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import type { NodeConfig } from "#/server/member/assembly/node-options.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Command } from "#/server/member/tasks/command.ts";
+import { flushLimits } from "#/server/member/tasks/store/flush-limits.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { SmallCluster } from "./small-cluster.ts";
 
 const LIMITS = {

@@ -1,7 +1,7 @@
-import { must } from "../../../../server/lib/base/assert.ts";
-import type { Member } from "../../../../server/state/cluster/member.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { Member } from "#/server/state/cluster/member.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
 import { Violation } from "./history.ts";
 import { MembershipDriver } from "./membership-driver.ts";
 import type { SimulatedMember } from "./simulated-member.ts";

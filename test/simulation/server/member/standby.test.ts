@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { leaseService } from "../../../../server/api/services/lease-service.ts";
-import { seededRandom } from "../../../../server/lib/base/prng.ts";
-import { siteRole } from "../../../../server/state/cluster/switchover.ts";
-import { MessageType } from "../../../../server/lib/proto/raft-message.ts";
-import { INTERNAL_CONTEXT } from "../../../../server/member/tasks/proposals.ts";
+import { leaseService } from "#/server/api/services/lease-service.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { siteRole } from "#/server/state/cluster/switchover.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
 import { ClusterSimulation, standbyCircumstances } from "./cluster-simulation.ts";
 import { SmallCluster } from "./small-cluster.ts";
 

@@ -1,12 +1,12 @@
-import { Access } from "../../../../server/api/services/access.ts";
-import { maintenanceService } from "../../../../server/api/services/admin/maintenance-service.ts";
-import { leaseService } from "../../../../server/api/services/lease-service.ts";
-import { watchService } from "../../../../server/api/services/watch/watch-service.ts";
-import { wrapCalls } from "../../../../server/api/services/wrap-calls.ts";
-import { DomainError, type Fault } from "../../../../server/lib/base/domain-error.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
-import { Lease, Maintenance, Watch } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { bindService, type BoundMethod } from "../../../../server/lib/rpc/service.ts";
+import { Access } from "#/server/api/services/access.ts";
+import { maintenanceService } from "#/server/api/services/admin/maintenance-service.ts";
+import { leaseService } from "#/server/api/services/lease-service.ts";
+import { watchService } from "#/server/api/services/watch/watch-service.ts";
+import { wrapCalls } from "#/server/api/services/wrap-calls.ts";
+import { DomainError, type Fault } from "#/server/lib/base/domain-error.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bindService, type BoundMethod } from "#/server/lib/rpc/service.ts";
 import type { SimulatedMember } from "./simulated-member.ts";
 
 /** The header by which a member recognizes etcd's Go client. */

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
-import { DomainError } from "../../../../server/lib/base/domain-error.ts";
-import type { LeaseId, Revision } from "../../../../server/lib/base/ids.ts";
-import { readRange } from "../../../../server/state/mvcc/range-wire-response.ts";
-import type { Node } from "../../../../server/member/assembly/node.ts";
-import { RangeRequestSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Command } from "../../../../server/member/tasks/command.ts";
-import type { RequestContext } from "../../../../server/member/tasks/proposals.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import type { LeaseId, Revision } from "#/server/lib/base/ids.ts";
+import { readRange } from "#/server/state/mvcc/range-wire-response.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { RangeRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Command } from "#/server/member/tasks/command.ts";
+import type { RequestContext } from "#/server/member/tasks/proposals.ts";
 import type { ClientWorld } from "./client-world.ts";
 import { Violation, type History } from "./history.ts";
 import type { LeaseChecker } from "./lease-checker.ts";

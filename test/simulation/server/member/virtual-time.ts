@@ -1,5 +1,5 @@
-import type { Timer } from "../../../../server/lib/ports/clock.ts";
-import { Heap } from "../../../../server/lib/base/heap.ts";
+import type { Timer } from "#/server/lib/ports/clock.ts";
+import { Heap } from "#/server/lib/base/heap.ts";
 
 interface ScheduledEvent {
   readonly dueMs: number;

@@ -1,4 +1,4 @@
-import type { Revision } from "../../../../server/lib/base/ids.ts";
+import type { Revision } from "#/server/lib/base/ids.ts";
 import { formatChanges, Violation, type Change, type History } from "./history.ts";
 
 /**

@@ -1,9 +1,9 @@
 import { mkdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { backupVerify } from "../../../../operator/backup/backup-verify-command.ts";
-import { goldenFile } from "../../../support/harness/golden.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { backupVerify } from "#/operator/backup/backup-verify-command.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("the group can read the copy that is kept for a restore, and other users cannot", async () => {
   const [root, keepFolder, workFolder, key] = [tempFolder(), tempFolder(), tempFolder(), "ns/x/a.db"];

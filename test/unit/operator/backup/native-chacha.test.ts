@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { chacha20poly1305 } from "../../../../operator/backup/native-chacha.ts";
+import { chacha20poly1305 } from "#/operator/backup/native-chacha.ts";
 
 const bytes = (length) => fc.uint8Array({ minLength: length, maxLength: length });
 

@@ -2,10 +2,10 @@ import { once } from "node:events";
 import { get } from "node:http";
 import { connect } from "node:net";
 import { expect, test, vi } from "vitest";
-import { createStateServer } from "../../../../operator/backup/archive/archive-command.ts";
-import { createProgressServer } from "../../../../operator/backup/job/serve-progress.ts";
-import { POD_UID_HEADER } from "../../../../operator/types/names.ts";
-import { atEnd } from "../../../support/harness/lifetime.ts";
+import { createStateServer } from "#/operator/backup/archive/archive-command.ts";
+import { createProgressServer } from "#/operator/backup/job/serve-progress.ts";
+import { POD_UID_HEADER } from "#/operator/types/names.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
 
 /** A loopback address that no port-forward has. It stands for another pod. */
 const OTHER_POD = "127.0.0.2";

@@ -3,27 +3,20 @@ import { connect, createServer, type TLSSocket } from "node:tls";
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
-import {
-  copyProvidedCA,
-  validateProvidedCA,
-  isCopyOfProvidedCA,
-} from "../../../../operator/certificates/provided-ca.ts";
-import { issueSecret } from "../../../../operator/certificates/issue-secret.ts";
-import { evaluateCertificate } from "../../../../operator/certificates/evaluate-certificate.ts";
+import { copyProvidedCA, validateProvidedCA, isCopyOfProvidedCA } from "#/operator/certificates/provided-ca.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { evaluateCertificate } from "#/operator/certificates/evaluate-certificate.ts";
 import {
   secretCertificate,
   secretData,
   secretText,
   secretTrustedCAs,
   type SecretData,
-} from "../../../../operator/certificates/secret-data.ts";
-import {
-  clusterCertificates,
-  type DesiredCertificate,
-} from "../../../../operator/resources/tls/cluster-certificates.ts";
-import type { CertificatePurpose } from "../../../../operator/types/names.ts";
-import { issueCertificate, type CertificateRequest } from "../../../../server/security/x509/issue-certificate.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+} from "#/operator/certificates/secret-data.ts";
+import { clusterCertificates, type DesiredCertificate } from "#/operator/resources/tls/cluster-certificates.ts";
+import type { CertificatePurpose } from "#/operator/types/names.ts";
+import { issueCertificate, type CertificateRequest } from "#/server/security/x509/issue-certificate.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 // Must come after the import of issue-certificate.ts, which loads reflect-metadata for this library.
 import {
   BasicConstraintsExtension,

@@ -1,10 +1,10 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { segmentKey } from "../../../../operator/backup/archive/segment-name.ts";
-import { manifestKey, snapshotKey } from "../../../../operator/types/backup/backup-layout.ts";
-import { parseJobResult, type JobResult } from "../../../../operator/types/jobs/job-result.ts";
-import { operatorMain } from "../../../../operator/cli/operator-command.ts";
+import { segmentKey } from "#/operator/backup/archive/segment-name.ts";
+import { manifestKey, snapshotKey } from "#/operator/types/backup/backup-layout.ts";
+import { parseJobResult, type JobResult } from "#/operator/types/jobs/job-result.ts";
+import { operatorMain } from "#/operator/cli/operator-command.ts";
 import {
   backupCommand,
   DATA_FOLDER,
@@ -13,18 +13,18 @@ import {
   findCommand,
   restoreCommand,
   type BackupTask,
-} from "../../../../operator/resources/jobs/backup-commands.ts";
-import { usedRevisions } from "../../../../operator/plan/restore/used-revisions.ts";
-import { restoreJob } from "../../../../operator/resources/restore/restore-job.ts";
-import { storeAccess, type StoreAccess } from "../../../../operator/resources/jobs/store-access.ts";
-import type { EtcdBackupStore } from "../../../../operator/types/store/etcd-backup-store.ts";
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
-import { fakeS3, type FakeS3 } from "../../../support/backup/fake-s3.ts";
-import { goldenFile } from "../../../support/harness/golden.ts";
-import { BUCKET, etcdBackupStore, etcdCluster } from "../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../support/operator/operator-platform.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+} from "#/operator/resources/jobs/backup-commands.ts";
+import { usedRevisions } from "#/operator/plan/restore/used-revisions.ts";
+import { restoreJob } from "#/operator/resources/restore/restore-job.ts";
+import { storeAccess, type StoreAccess } from "#/operator/resources/jobs/store-access.ts";
+import type { EtcdBackupStore } from "#/operator/types/store/etcd-backup-store.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { fakeEtcd } from "#/test/support/operator/fake-etcd.ts";
+import { fakeS3, type FakeS3 } from "#/test/support/backup/fake-s3.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { BUCKET, etcdBackupStore, etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /**
  * These tests take the commands that the resource builders generate for Jobs and init containers, and run them through

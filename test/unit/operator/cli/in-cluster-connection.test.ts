@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { inClusterConnection } from "../../../../operator/cli/in-cluster-connection.ts";
-import { podKind } from "../../../../operator/kube/kinds.ts";
-import { KubeClient } from "../../../../operator/kube/kube-client.ts";
-import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
+import { inClusterConnection } from "#/operator/cli/in-cluster-connection.ts";
+import { podKind } from "#/operator/kube/kinds.ts";
+import { KubeClient } from "#/operator/kube/kube-client.ts";
+import { KubeHarness } from "#/test/support/fake-kube/kube-harness.ts";
 
 let folder: string;
 beforeEach(() => {

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { ConfigError, loadConfig } from "../../../../operator/config/config.ts";
-import { environmentName } from "../../../../operator/config/option.ts";
-import { OPTIONS } from "../../../../operator/config/options.ts";
-import { OPERATOR_VERSION } from "../../../../operator/config/version.ts";
-import { KVORUM_VERSION } from "../../../../server/lib/base/versions.ts";
+import { ConfigError, loadConfig } from "#/operator/config/config.ts";
+import { environmentName } from "#/operator/config/option.ts";
+import { OPTIONS } from "#/operator/config/options.ts";
+import { OPERATOR_VERSION } from "#/operator/config/version.ts";
+import { KVORUM_VERSION } from "#/server/lib/base/versions.ts";
 
 describe("settings", () => {
   test("every setting has a default", () => {

@@ -1,15 +1,15 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync } from "node:fs";
 import { afterEach, describe, expect, test } from "vitest";
-import { ConfigError } from "../../../../operator/config/config.ts";
+import { ConfigError } from "#/operator/config/config.ts";
 import {
   armFailpoints,
   failpoint,
   FailpointError,
   setFailpointListener,
   parseFailpoints,
-} from "../../../../operator/config/failpoint.ts";
-import { FAILPOINTS } from "../../../../operator/config/failpoints.ts";
+} from "#/operator/config/failpoint.ts";
+import { FAILPOINTS } from "#/operator/config/failpoints.ts";
 
 afterEach(() => armFailpoints(undefined));
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { observeJob } from "../../../../operator/controllers/observe-job.ts";
+import { observeJob } from "#/operator/controllers/observe-job.ts";
 
 const NOW = Date.parse("2026-11-01T12:00:00Z");
 const NOTE = 'Error creating: pods "b-upload-" is forbidden: error looking up service account ns/s: not found';

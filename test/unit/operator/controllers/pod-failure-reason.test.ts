@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { podFailureReason } from "../../../../operator/controllers/pod-failure-reason.ts";
+import { podFailureReason } from "#/operator/controllers/pod-failure-reason.ts";
 
 const terminated = { exitCode: 1, reason: "Error", message: "starting\nFATAL: the data folder is locked\n" };
 

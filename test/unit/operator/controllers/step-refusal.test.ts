@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { ForeignObjectError } from "../../../../operator/controllers/foreign-object-error.ts";
-import { stepRefusal } from "../../../../operator/controllers/step-refusal.ts";
-import { StepError } from "../../../../operator/controllers/cluster/steps/step-error.ts";
-import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
+import { ForeignObjectError } from "#/operator/controllers/foreign-object-error.ts";
+import { stepRefusal } from "#/operator/controllers/step-refusal.ts";
+import { StepError } from "#/operator/controllers/cluster/steps/step-error.ts";
+import { KubeError, type KubeFault } from "#/operator/kube/kube-error.ts";
 
 /** A step of a reconcile. A refusal is a failure of a step that persists until a user intervenes. */
 const SCALE = { kind: "ScaleStatefulSet", replicas: 3 } as const;

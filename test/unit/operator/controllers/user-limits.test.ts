@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { userLimits } from "../../../../operator/controllers/user/user-limits.ts";
-import { snapshotKey } from "../../../../operator/types/backup/backup-layout.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { userLimits } from "#/operator/controllers/user/user-limits.ts";
+import { snapshotKey } from "#/operator/types/backup/backup-layout.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
-vi.mock(import("../../../../operator/controllers/user/declared-users.ts"), () => ({
+vi.mock(import("#/operator/controllers/user/declared-users.ts"), () => ({
   declaredUsers: () => {
     const desired = { permissions: [], roles: ["own"] };
     return new Map([["app", { role: "own", isRecorded: true, hasPassword: true, desired, password: "secret" }]]);

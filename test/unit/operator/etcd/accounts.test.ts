@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from "vitest";
-import { changeAccount, readAccount } from "../../../../operator/etcd/accounts.ts";
-import { disableAuth, enableAuth, isAuthEnabled } from "../../../../operator/etcd/authentication.ts";
-import { keyPermissions } from "../../../../operator/etcd/key-permissions.ts";
-import type { AccountChange } from "../../../../operator/types/user/user-account.ts";
-import { AuthStore } from "../../../../server/state/auth/auth-store.ts";
-import { WriteBuffer } from "../../../../server/storage/backend/write-buffer.ts";
-import { Client } from "../../../../server/client/client.ts";
-import { authHandlers } from "../../../support/operator/auth-handlers.ts";
-import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
+import { changeAccount, readAccount } from "#/operator/etcd/accounts.ts";
+import { disableAuth, enableAuth, isAuthEnabled } from "#/operator/etcd/authentication.ts";
+import { keyPermissions } from "#/operator/etcd/key-permissions.ts";
+import type { AccountChange } from "#/operator/types/user/user-account.ts";
+import { AuthStore } from "#/server/state/auth/auth-store.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { Client } from "#/server/client/client.ts";
+import { authHandlers } from "#/test/support/operator/auth-handlers.ts";
+import { fakeEtcd } from "#/test/support/operator/fake-etcd.ts";
 
 const NAMES = { user: "client of x", role: "kvorum.io/etcduser/shop" };
 const SHOP_KEYS = { access: "ReadWrite", prefix: "/shop/" } as const;

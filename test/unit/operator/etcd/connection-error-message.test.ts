@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { connectionErrorMessage } from "../../../../operator/etcd/connection-error-message.ts";
-import { peerRequest } from "../../../../operator/etcd/peer-request.ts";
+import { connectionErrorMessage } from "#/operator/etcd/connection-error-message.ts";
+import { peerRequest } from "#/operator/etcd/peer-request.ts";
 
 const neverRespond = (): void => {};
 

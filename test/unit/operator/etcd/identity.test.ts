@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
-import { fetchIdentity, sendPermit } from "../../../../operator/etcd/identity.ts";
+import { fetchIdentity, sendPermit } from "#/operator/etcd/identity.ts";
 
 async function startPeerServer(respond: (request: IncomingMessage, response: ServerResponse, body: string) => void) {
   const server = createServer((request, response) => {

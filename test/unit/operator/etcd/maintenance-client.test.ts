@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { maintenanceClient } from "../../../../operator/etcd/maintenance-client.ts";
-import { Client } from "../../../../server/client/client.ts";
+import { maintenanceClient } from "#/operator/etcd/maintenance-client.ts";
+import { Client } from "#/server/client/client.ts";
 
 afterEach(() => void vi.unstubAllEnvs());
 

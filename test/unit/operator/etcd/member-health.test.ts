@@ -1,9 +1,9 @@
 import { createServer } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
-import { memberHealth } from "../../../../operator/etcd/member-health.ts";
-import { Client } from "../../../../server/client/client.ts";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
+import { memberHealth } from "#/operator/etcd/member-health.ts";
+import { Client } from "#/server/client/client.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { fakeEtcd, type FakeHandlers } from "#/test/support/operator/fake-etcd.ts";
 
 const status = {
   header: { clusterId: 0xc1n, memberId: 0xa0n, revision: 41n, raftTerm: 3n },

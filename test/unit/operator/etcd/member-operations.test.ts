@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
-import { EndpointClients, MAX_IDLE_MS } from "../../../../operator/etcd/endpoint-clients.ts";
-import type { EtcdFailureKind } from "../../../../operator/etcd/etcd-failure.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { EndpointClients, MAX_IDLE_MS } from "#/operator/etcd/endpoint-clients.ts";
+import type { EtcdFailureKind } from "#/operator/etcd/etcd-failure.ts";
 import {
   addLearner,
   listMembers,
@@ -9,12 +9,12 @@ import {
   promoteLearner,
   removeMember,
   replaceMember,
-} from "../../../../operator/etcd/member-operations.ts";
-import { Client } from "../../../../server/client/client.ts";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { faultStatus } from "../../../../server/lib/rpc/fault-status.ts";
-import type { Fault } from "../../../../server/lib/base/domain-error.ts";
-import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
+} from "#/operator/etcd/member-operations.ts";
+import { Client } from "#/server/client/client.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { faultStatus } from "#/server/lib/rpc/fault-status.ts";
+import type { Fault } from "#/server/lib/base/domain-error.ts";
+import { fakeEtcd, type FakeHandlers } from "#/test/support/operator/fake-etcd.ts";
 
 const URL_0 = "http://x-0.x-peers.ns.svc:2380";
 const URL_1 = "http://x-1.x-peers.ns.svc:2380";

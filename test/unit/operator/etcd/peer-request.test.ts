@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { createServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { withPeerTls, peerRequest } from "../../../../operator/etcd/peer-request.ts";
-import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
-import { createCompanyCA } from "../../../support/operator/provided-secrets.ts";
-import { issueCertificate } from "../../../../server/security/x509/issue-certificate.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { withPeerTls, peerRequest } from "#/operator/etcd/peer-request.ts";
+import { TestCA, type CertificateFiles } from "#/test/support/tls/certificates.ts";
+import { createCompanyCA } from "#/test/support/operator/provided-secrets.ts";
+import { issueCertificate } from "#/server/security/x509/issue-certificate.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 function readKeyPair({ certFile, keyFile }: CertificateFiles) {
   return { cert: readFileSync(certFile), key: readFileSync(keyFile) };

@@ -1,7 +1,7 @@
 import { createPublicKey, generateKeyPairSync, verify } from "node:crypto";
 import { expect, test } from "vitest";
-import type { Permit } from "../../../../operator/etcd/permit.ts";
-import { generatePermitKey, PermitSigner } from "../../../../operator/etcd/permit-signer.ts";
+import type { Permit } from "#/operator/etcd/permit.ts";
+import { generatePermitKey, PermitSigner } from "#/operator/etcd/permit-signer.ts";
 
 /** A permit, which is the operator's signed permission for a pod to start a member on its volume. */
 const permit: Permit = {

@@ -2,9 +2,9 @@ import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
-import { findSnapshotSources, readSnapshot, type SourcePreference } from "../../../../operator/etcd/snapshot-source.ts";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { fakeEtcd, type FakeHandlers } from "../../../support/operator/fake-etcd.ts";
+import { findSnapshotSources, readSnapshot, type SourcePreference } from "#/operator/etcd/snapshot-source.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { fakeEtcd, type FakeHandlers } from "#/test/support/operator/fake-etcd.ts";
 
 const CLOSED_PORT_URL = "http://127.0.0.1:1";
 

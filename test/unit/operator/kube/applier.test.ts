@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { Applier } from "../../../../operator/kube/applier.ts";
-import { statefulSetKind } from "../../../../operator/kube/kinds.ts";
-import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
-import type { DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
-import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
+import { Applier } from "#/operator/kube/applier.ts";
+import { statefulSetKind } from "#/operator/kube/kinds.ts";
+import type { KubeClient } from "#/operator/kube/kube-client.ts";
+import type { DesiredKubeObject } from "#/operator/kube/kube-object.ts";
+import { KubeHarness, target } from "#/test/support/fake-kube/kube-harness.ts";
 
 type StatefulSet = NonNullable<(typeof statefulSetKind)["objects"]>;
 

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { checksStoresSince } from "../../../../operator/kube/checks-stores-since.ts";
-import { leaseKind } from "../../../../operator/kube/kinds.ts";
-import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
+import { checksStoresSince } from "#/operator/kube/checks-stores-since.ts";
+import { leaseKind } from "#/operator/kube/kinds.ts";
+import { KubeHarness } from "#/test/support/fake-kube/kube-harness.ts";
 
 let harness: KubeHarness;
 beforeEach(async () => {

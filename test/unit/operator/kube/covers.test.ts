@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { covers } from "../../../../operator/kube/covers.ts";
+import { covers } from "#/operator/kube/covers.ts";
 
 /**
  * An object as the API server returns it. It covers a desired object if it has all of that object's fields with the

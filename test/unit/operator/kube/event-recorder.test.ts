@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { EventRecorder, type EventNotice } from "../../../../operator/kube/event-recorder.ts";
-import { KubeHarness } from "../../../support/fake-kube/kube-harness.ts";
+import { EventRecorder, type EventNotice } from "#/operator/kube/event-recorder.ts";
+import { KubeHarness } from "#/test/support/fake-kube/kube-harness.ts";
 
 let harness: KubeHarness;
 let dropped: string[];

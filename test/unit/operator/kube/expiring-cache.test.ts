@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ExpiringCache } from "../../../../operator/kube/expiring-cache.ts";
+import { ExpiringCache } from "#/operator/kube/expiring-cache.ts";
 
 test.each([
   [100, 99, "0.2.0"],

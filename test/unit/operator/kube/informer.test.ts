@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { Informer, type InformerOptions } from "../../../../operator/kube/informer.ts";
-import { podKind } from "../../../../operator/kube/kinds.ts";
-import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
+import { Informer, type InformerOptions } from "#/operator/kube/informer.ts";
+import { podKind } from "#/operator/kube/kinds.ts";
+import { KubeHarness, target } from "#/test/support/fake-kube/kube-harness.ts";
 
 type Pod = NonNullable<(typeof podKind)["objects"]>;
 

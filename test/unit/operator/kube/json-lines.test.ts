@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { jsonLines, LINE_BYTES_MAX } from "../../../../operator/kube/json-lines.ts";
+import { jsonLines, LINE_BYTES_MAX } from "#/operator/kube/json-lines.ts";
 
 async function* streamChunks(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
   yield* chunks;

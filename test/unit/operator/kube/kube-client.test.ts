@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import type { FinishedCall } from "../../../../operator/kube/api-call.ts";
-import { podKind, statefulSetKind } from "../../../../operator/kube/kinds.ts";
-import type { KubeClient, WatchEvent } from "../../../../operator/kube/kube-client.ts";
-import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
-import type { KubeObject } from "../../../../operator/kube/kube-object.ts";
-import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
-import { scriptedServer } from "../../../support/network/scripted-server.ts";
+import type { FinishedCall } from "#/operator/kube/api-call.ts";
+import { podKind, statefulSetKind } from "#/operator/kube/kinds.ts";
+import type { KubeClient, WatchEvent } from "#/operator/kube/kube-client.ts";
+import { KubeError, type KubeFault } from "#/operator/kube/kube-error.ts";
+import type { KubeObject } from "#/operator/kube/kube-object.ts";
+import { KubeHarness, target } from "#/test/support/fake-kube/kube-harness.ts";
+import { scriptedServer } from "#/test/support/network/scripted-server.ts";
 
 let harness: KubeHarness;
 let client: KubeClient;

@@ -6,11 +6,11 @@ import { join } from "node:path";
 import type { TLSSocket } from "node:tls";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { stringify } from "yaml";
-import { systemClock } from "../../../../operator/kube/clock.ts";
-import { podKind } from "../../../../operator/kube/kinds.ts";
-import { KubeClient } from "../../../../operator/kube/kube-client.ts";
-import { kubeconfigConnection } from "../../../../operator/kube/kubeconfig-connection.ts";
-import { TestCA, type CertificateFiles } from "../../../support/tls/certificates.ts";
+import { systemClock } from "#/operator/kube/clock.ts";
+import { podKind } from "#/operator/kube/kinds.ts";
+import { KubeClient } from "#/operator/kube/kube-client.ts";
+import { kubeconfigConnection } from "#/operator/kube/kubeconfig-connection.ts";
+import { TestCA, type CertificateFiles } from "#/test/support/tls/certificates.ts";
 
 let folder: string;
 let ca: TestCA;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { leaseKind } from "../../../../operator/kube/kinds.ts";
-import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
-import { LeaderElector } from "../../../../operator/kube/leader-elector.ts";
-import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { leaseKind } from "#/operator/kube/kinds.ts";
+import type { KubeClient } from "#/operator/kube/kube-client.ts";
+import { LeaderElector } from "#/operator/kube/leader-elector.ts";
+import { KubeHarness, target } from "#/test/support/fake-kube/kube-harness.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const lease = { namespace: "operator", name: "kvorum-operator" };
 const leaseTarget = target("coordination.k8s.io/v1/leases", "operator", "kvorum-operator");

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { isSame, mergePatch } from "../../../../operator/kube/merge-patch.ts";
+import { isSame, mergePatch } from "#/operator/kube/merge-patch.ts";
 
 /** Applies a merge patch exactly as RFC 7386, section 2, specifies. */
 function applyMergePatch(target: unknown, patch: unknown): unknown {

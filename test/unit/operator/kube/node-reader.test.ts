@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import type { KubeClient, Selection } from "../../../../operator/kube/kube-client.ts";
-import { KubeError, type KubeFault } from "../../../../operator/kube/kube-error.ts";
-import { NODE_CACHE_MAX_AGE_MS, NODE_CACHE_MIN_AGE_MS, NodeReader } from "../../../../operator/kube/node-reader.ts";
-import type { ObjectKey } from "../../../../operator/kube/object-key.ts";
-import { volumeAffinity } from "../../../../operator/kube/volume-affinity.ts";
-import { matchesLabelSelector } from "../../../support/fake-kube/request-target.ts";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
+import type { KubeClient, Selection } from "#/operator/kube/kube-client.ts";
+import { KubeError, type KubeFault } from "#/operator/kube/kube-error.ts";
+import { NODE_CACHE_MAX_AGE_MS, NODE_CACHE_MIN_AGE_MS, NodeReader } from "#/operator/kube/node-reader.ts";
+import type { ObjectKey } from "#/operator/kube/object-key.ts";
+import { volumeAffinity } from "#/operator/kube/volume-affinity.ts";
+import { matchesLabelSelector } from "#/test/support/fake-kube/request-target.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const HOSTNAME = "kubernetes.io/hostname";
 const NODES = [{ metadata: { name: "a.internal", labels: { [HOSTNAME]: "a" } } }];

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import type { KubeObject } from "../../../../operator/kube/kube-object.ts";
-import { ObjectCache } from "../../../../operator/kube/object-cache.ts";
+import type { KubeObject } from "#/operator/kube/kube-object.ts";
+import { ObjectCache } from "#/operator/kube/object-cache.ts";
 
 const object = (name: string, version: number, label = "x", namespace = "a"): KubeObject => ({
   apiVersion: "v1",

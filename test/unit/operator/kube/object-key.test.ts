@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { keyOf, keyText, parseKey } from "../../../../operator/kube/object-key.ts";
+import { keyOf, keyText, parseKey } from "#/operator/kube/object-key.ts";
 
 test.each([
   [{ namespace: "team-a", name: "db" }, "team-a/db"],

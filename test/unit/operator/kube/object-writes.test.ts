@@ -1,15 +1,15 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { deleteObject } from "../../../../operator/kube/delete-object.ts";
-import { evictPod } from "../../../../operator/kube/evict-pod.ts";
-import { disruptionBudgetKind, podKind } from "../../../../operator/kube/kinds.ts";
-import { clusterKind } from "../../../../operator/kube/kvorum-kinds.ts";
-import type { KubeClient } from "../../../../operator/kube/kube-client.ts";
-import type { DesiredKubeObject } from "../../../../operator/kube/kube-object.ts";
-import { patchStatus } from "../../../../operator/kube/patch-status.ts";
-import { setFinalizer } from "../../../../operator/kube/set-finalizer.ts";
-import { setCondition } from "../../../../operator/types/condition.ts";
-import type { EtcdCluster } from "../../../../operator/types/cluster/etcd-cluster.ts";
-import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
+import { deleteObject } from "#/operator/kube/delete-object.ts";
+import { evictPod } from "#/operator/kube/evict-pod.ts";
+import { disruptionBudgetKind, podKind } from "#/operator/kube/kinds.ts";
+import { clusterKind } from "#/operator/kube/kvorum-kinds.ts";
+import type { KubeClient } from "#/operator/kube/kube-client.ts";
+import type { DesiredKubeObject } from "#/operator/kube/kube-object.ts";
+import { patchStatus } from "#/operator/kube/patch-status.ts";
+import { setFinalizer } from "#/operator/kube/set-finalizer.ts";
+import { setCondition } from "#/operator/types/condition.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { KubeHarness, target } from "#/test/support/fake-kube/kube-harness.ts";
 
 type Pod = NonNullable<(typeof podKind)["objects"]>;
 

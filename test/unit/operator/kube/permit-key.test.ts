@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { PERMIT_KEY_FIELD, permitKey } from "../../../../operator/kube/permit-key.ts";
-import { KubeHarness, target } from "../../../support/fake-kube/kube-harness.ts";
+import { PERMIT_KEY_FIELD, permitKey } from "#/operator/kube/permit-key.ts";
+import { KubeHarness, target } from "#/test/support/fake-kube/kube-harness.ts";
 
 let harness: KubeHarness;
 beforeEach(async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { podKind, statefulSetKind } from "../../../../operator/kube/kinds.ts";
-import { clusterKind } from "../../../../operator/kube/kvorum-kinds.ts";
-import { resourcePath, type ResourceKind, type ResourceTarget } from "../../../../operator/kube/resource-kind.ts";
+import { podKind, statefulSetKind } from "#/operator/kube/kinds.ts";
+import { clusterKind } from "#/operator/kube/kvorum-kinds.ts";
+import { resourcePath, type ResourceKind, type ResourceTarget } from "#/operator/kube/resource-kind.ts";
 
 const nodeKind: ResourceKind = { apiVersion: "v1", kind: "Node", plural: "nodes", isNamespaced: false };
 

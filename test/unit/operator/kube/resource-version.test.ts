@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isOlder } from "../../../../operator/kube/resource-version.ts";
+import { isOlder } from "#/operator/kube/resource-version.ts";
 
 test.each<[version: string | undefined, than: string | undefined, older: boolean]>([
   ["9", "10", true],

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { KubeFault } from "../../../../operator/kube/kube-error.ts";
-import { CALL_ATTEMPTS_MAX, retryDelayMs, RETRY_AFTER_MAX_MS } from "../../../../operator/kube/retry-policy.ts";
+import type { KubeFault } from "#/operator/kube/kube-error.ts";
+import { CALL_ATTEMPTS_MAX, retryDelayMs, RETRY_AFTER_MAX_MS } from "#/operator/kube/retry-policy.ts";
 
 const faults: readonly KubeFault[] = [
   { kind: "NotFound" },

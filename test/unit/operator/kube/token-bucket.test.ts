@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { TokenBucket } from "../../../../operator/kube/token-bucket.ts";
+import { TokenBucket } from "#/operator/kube/token-bucket.ts";
 
 const limits = { burst: 3, perSecond: 2 };
 

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import { WorkQueue, type WorkQueueOptions, type WorkResult } from "../../../../operator/kube/work-queue.ts";
-import { ManualClock } from "../../../support/time/manual-clock.ts";
+import { WorkQueue, type WorkQueueOptions, type WorkResult } from "#/operator/kube/work-queue.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** A key that a worker is processing. The test decides when it succeeds or fails. */
 interface Task {

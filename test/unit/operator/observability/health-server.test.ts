@@ -1,10 +1,6 @@
 import { afterEach, expect, test } from "vitest";
-import {
-  HealthServer,
-  type HealthCheck,
-  type HealthServerOptions,
-} from "../../../../operator/observability/health-server.ts";
-import { Registry } from "../../../../operator/observability/registry.ts";
+import { HealthServer, type HealthCheck, type HealthServerOptions } from "#/operator/observability/health-server.ts";
+import { Registry } from "#/operator/observability/registry.ts";
 
 const anyPort = { host: "127.0.0.1", port: 0 };
 const servers: HealthServer[] = [];

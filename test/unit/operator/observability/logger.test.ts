@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { operatorLogger, type LogFormat, type LogLevel } from "../../../../operator/observability/logger.ts";
+import { operatorLogger, type LogFormat, type LogLevel } from "#/operator/observability/logger.ts";
 
 function capturingLogger(level: LogLevel, format: LogFormat) {
   const lines: string[] = [];

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { ClusterMetrics, type ClusterSample } from "../../../../operator/observability/cluster-metrics.ts";
-import { OperatorMetrics } from "../../../../operator/observability/operator-metrics.ts";
-import { Registry } from "../../../../operator/observability/registry.ts";
+import { ClusterMetrics, type ClusterSample } from "#/operator/observability/cluster-metrics.ts";
+import { OperatorMetrics } from "#/operator/observability/operator-metrics.ts";
+import { Registry } from "#/operator/observability/registry.ts";
 
 /** Returns the series of all metrics whose name starts with the prefix. */
 async function series(registry: Registry, prefix: string): Promise<readonly string[]> {

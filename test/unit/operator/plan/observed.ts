@@ -1,12 +1,5 @@
-import type {
-  Claim,
-  Cluster,
-  Member,
-  Observation,
-  Pod,
-  Process,
-} from "../../../../operator/plan/cluster/observation.ts";
-import type { RunningMember } from "../../../../operator/types/cluster/running-member.ts";
+import type { Claim, Cluster, Member, Observation, Pod, Process } from "#/operator/plan/cluster/observation.ts";
+import type { RunningMember } from "#/operator/types/cluster/running-member.ts";
 
 /** The time of every observation in these tests. */
 export const NOW_MS = Date.parse("2026-01-02T03:04:05Z");

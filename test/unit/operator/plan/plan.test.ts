@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { Observation } from "../../../../operator/plan/cluster/observation.ts";
-import type { Operation } from "../../../../operator/plan/cluster/operation.ts";
-import { plan } from "../../../../operator/plan/plan.ts";
-import { describeDecision } from "../../../simulation/operator/plan-runner.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
+import type { Operation } from "#/operator/plan/cluster/operation.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { describeDecision } from "#/test/simulation/operator/plan-runner.ts";
 import {
   permitted,
   NOW_MS,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { passTime } from "../../../simulation/operator/faults.ts";
-import { PlanRunner } from "../../../simulation/operator/plan-runner.ts";
-import { TEMPLATES, type World, emptyWorld, healthyWorld, slotAt } from "../../../simulation/operator/world.ts";
+import { passTime } from "#/test/simulation/operator/faults.ts";
+import { PlanRunner } from "#/test/simulation/operator/plan-runner.ts";
+import { TEMPLATES, type World, emptyWorld, healthyWorld, slotAt } from "#/test/simulation/operator/world.ts";
 
 /** Returns the steps that add a member whose pod is waiting. */
 const joinSteps = (ordinal: number): readonly string[] => [

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { clientAccess } from "../../../../operator/plugin/members/client-access.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { clientAccess } from "#/operator/plugin/members/client-access.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** Reports the port 100N for the pod x-N, and forwards nothing. */
 const KUBECTL = `#!/bin/sh

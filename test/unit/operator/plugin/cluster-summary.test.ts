@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { clusterSummary } from "../../../../operator/plugin/status/cluster-summary.ts";
-import { statusText } from "../../../../operator/plugin/status/status-text.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { clusterSummary } from "#/operator/plugin/status/cluster-summary.ts";
+import { statusText } from "#/operator/plugin/status/status-text.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const NAMES = ["x-0", "x-1", "x-2"];
 const role = (name) => (name === "x-0" ? "Leader" : "Follower");

@@ -4,22 +4,22 @@ import { Readable, Writable } from "node:stream";
 import { gunzipSync } from "node:zlib";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { parse, stringify } from "yaml";
-import { backupReadiness } from "../../../../operator/plan/backup/backup-readiness.ts";
-import { clusterStatus } from "../../../../operator/plan/cluster/status/cluster-status.ts";
-import { plan } from "../../../../operator/plan/plan.ts";
-import { pluginMain } from "../../../../operator/plugin/plugin-command.ts";
-import { MEMBER_CONTAINER, memberSelector } from "../../../../operator/types/names.ts";
-import { RESOURCES, StoredObjects } from "../../../simulation/operator/controllers/stored-objects.ts";
-import { FakeKube } from "../../../support/fake-kube/fake-kube.ts";
-import { allowsIngress } from "../../../support/kubernetes/network-policy.ts";
+import { backupReadiness } from "#/operator/plan/backup/backup-readiness.ts";
+import { clusterStatus } from "#/operator/plan/cluster/status/cluster-status.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { pluginMain } from "#/operator/plugin/plugin-command.ts";
+import { MEMBER_CONTAINER, memberSelector } from "#/operator/types/names.ts";
+import { RESOURCES, StoredObjects } from "#/test/simulation/operator/controllers/stored-objects.ts";
+import { FakeKube } from "#/test/support/fake-kube/fake-kube.ts";
+import { allowsIngress } from "#/test/support/kubernetes/network-policy.ts";
 import {
   BUCKET,
   etcdBackup,
   etcdBackupSchedule,
   etcdBackupStore,
   etcdCluster,
-} from "../../../support/operator/operator-objects.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+} from "#/test/support/operator/operator-objects.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import { observed, pod, running, unreachable } from "../plan/observed.ts";
 
 const READY = { type: "Ready", status: "True", reason: "ClusterAvailable", message: "serves" };

@@ -1,10 +1,10 @@
 import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ownMemberSettings } from "../../../../operator/cli/own-member-settings.ts";
-import { withoutOverriddenVariables } from "../../../../operator/etcd/etcdctl-settings.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { ownMemberSettings } from "#/operator/cli/own-member-settings.ts";
+import { withoutOverriddenVariables } from "#/operator/etcd/etcdctl-settings.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const POD = { POD_NAME: "my-x-1", POD_NAMESPACE: "ns" };
 

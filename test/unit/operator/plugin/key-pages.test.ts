@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { prefixRange, readPages } from "../../../../operator/plugin/members/key-pages.ts";
+import { prefixRange, readPages } from "#/operator/plugin/members/key-pages.ts";
 
 /** Reads from a member that returns these pages of keys in turn. Each but the last announces more. */
 async function read(...pages: readonly (readonly string[])[]) {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { clusterSummary } from "../../../../operator/plugin/status/cluster-summary.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { clusterSummary } from "#/operator/plugin/status/cluster-summary.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const exit = (reason, minutesAgo) => ({
   terminated: { reason, finishedAt: new Date(-60_000 * minutesAgo).toISOString() },

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parsePoint } from "../../../../operator/plugin/point-in-time.ts";
+import { parsePoint } from "#/operator/plugin/point-in-time.ts";
 
 const NOW_MS = Date.parse("2026-12-01T12:00:00Z");
 

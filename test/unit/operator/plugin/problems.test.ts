@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { podFailureReason } from "../../../../operator/controllers/pod-failure-reason.ts";
-import { clusterStatus } from "../../../../operator/plan/cluster/status/cluster-status.ts";
-import { plan } from "../../../../operator/plan/plan.ts";
-import { clusterSummary } from "../../../../operator/plugin/status/cluster-summary.ts";
-import { statusText } from "../../../../operator/plugin/status/status-text.ts";
-import { etcdBackupSchedule, etcdCluster, etcdRestore, etcdUser } from "../../../support/operator/operator-objects.ts";
+import { podFailureReason } from "#/operator/controllers/pod-failure-reason.ts";
+import { clusterStatus } from "#/operator/plan/cluster/status/cluster-status.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { clusterSummary } from "#/operator/plugin/status/cluster-summary.ts";
+import { statusText } from "#/operator/plugin/status/status-text.ts";
+import { etcdBackupSchedule, etcdCluster, etcdRestore, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { claim, observed, pod, unreachable } from "../plan/observed.ts";
 
 const NOW_MS = Date.parse("2026-01-02T12:00:00Z");

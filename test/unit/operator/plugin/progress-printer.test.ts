@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { clusterProgress, WAITING_FOR_OPERATOR } from "../../../../operator/plugin/follow.ts";
-import { ProgressPrinter } from "../../../../operator/plugin/progress-printer.ts";
-import { restoreProgress } from "../../../../operator/plugin/restore-progress.ts";
-import { etcdCluster, etcdRestore } from "../../../support/operator/operator-objects.ts";
+import { clusterProgress, WAITING_FOR_OPERATOR } from "#/operator/plugin/follow.ts";
+import { ProgressPrinter } from "#/operator/plugin/progress-printer.ts";
+import { restoreProgress } from "#/operator/plugin/restore-progress.ts";
+import { etcdCluster, etcdRestore } from "#/test/support/operator/operator-objects.ts";
 
 /** Returns the lines for a series of states, each of which lasts for its number of seconds. */
 function printed(...states) {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { renewalResult } from "../../../../operator/plugin/commands/renew.ts";
+import { renewalResult } from "#/operator/plugin/commands/renew.ts";
 
 const claim = (ordinal: number, generation: string) => ({
   metadata: { name: `data-a-${ordinal}`, uid: `${generation}${ordinal}` },

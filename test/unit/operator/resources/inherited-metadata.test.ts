@@ -1,14 +1,10 @@
 import { expect, test } from "vitest";
-import {
-  inheritedFrom,
-  inheritedPatch,
-  withInheritedMetadata,
-} from "../../../../operator/resources/inherited-metadata.ts";
-import { clientService } from "../../../../operator/resources/network/client-service.ts";
-import { statefulSet } from "../../../../operator/resources/workload/stateful-set.ts";
-import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
-import { BUCKET, etcdBackupStore, etcdCluster } from "../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../support/operator/operator-platform.ts";
+import { inheritedFrom, inheritedPatch, withInheritedMetadata } from "#/operator/resources/inherited-metadata.ts";
+import { clientService } from "#/operator/resources/network/client-service.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import { ANNOTATIONS, LABELS } from "#/operator/types/names.ts";
+import { BUCKET, etcdBackupStore, etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const RECORD = ANNOTATIONS.inheritedMetadata;
 const labeled = (labels) => inheritedFrom({ inheritedMetadata: { labels } });

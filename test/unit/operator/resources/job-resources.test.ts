@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { Job } from "../../../../operator/resources/kubernetes-objects.ts";
-import { everyJob } from "../../../support/operator/operator-jobs.ts";
-import { BUCKET } from "../../../support/operator/operator-objects.ts";
+import type { Job } from "#/operator/resources/kubernetes-objects.ts";
+import { everyJob } from "#/test/support/operator/operator-jobs.ts";
+import { BUCKET } from "#/test/support/operator/operator-objects.ts";
 
 const JOB_RESOURCES = { requests: { cpu: "100m" }, limits: { cpu: "2", memory: "512Mi", "ephemeral-storage": "4Gi" } };
 const MEMBER_RESOURCES = { requests: { memory: "2Gi" }, limits: { memory: "2Gi" } };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { PodSpec } from "../../../../operator/resources/kubernetes-objects.ts";
-import { BUCKET } from "../../../support/operator/operator-objects.ts";
-import { everyJob } from "../../../support/operator/operator-jobs.ts";
+import type { PodSpec } from "#/operator/resources/kubernetes-objects.ts";
+import { BUCKET } from "#/test/support/operator/operator-objects.ts";
+import { everyJob } from "#/test/support/operator/operator-jobs.ts";
 
 /** Returns the container that accesses the store. */
 const storeContainer = ({ initContainers, containers }: PodSpec) => (initContainers ?? containers)[0];

@@ -8,7 +8,7 @@ import type {
   V1StatefulSet,
 } from "@kubernetes/client-node";
 import { expectTypeOf, test } from "vitest";
-import type { JsonOf } from "../../../../operator/kube/kube-object.ts";
+import type { JsonOf } from "#/operator/kube/kube-object.ts";
 import type {
   Job,
   NetworkPolicy,
@@ -17,7 +17,7 @@ import type {
   Service,
   ServiceAccount,
   StatefulSet,
-} from "../../../../operator/resources/kubernetes-objects.ts";
+} from "#/operator/resources/kubernetes-objects.ts";
 
 test("the operator's object types are assignable to the official Kubernetes types", () => {
   expectTypeOf<PodSpec>().toExtend<JsonOf<V1PodSpec>>();

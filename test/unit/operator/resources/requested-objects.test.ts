@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { finalBackup, scheduledBackup } from "../../../../operator/resources/backup/requested-backup.ts";
-import { restoredCluster } from "../../../../operator/resources/restore/restored-cluster.ts";
-import { ANNOTATIONS, LABELS } from "../../../../operator/types/names.ts";
-import { etcdBackupSchedule, etcdCluster, etcdRestore } from "../../../support/operator/operator-objects.ts";
+import { finalBackup, scheduledBackup } from "#/operator/resources/backup/requested-backup.ts";
+import { restoredCluster } from "#/operator/resources/restore/restored-cluster.ts";
+import { ANNOTATIONS, LABELS } from "#/operator/types/names.ts";
+import { etcdBackupSchedule, etcdCluster, etcdRestore } from "#/test/support/operator/operator-objects.ts";
 
 const AT_NINE = Date.UTC(2026, 10, 21, 9);
 const SNAPSHOT = { storeRef: { name: "s" }, key: "u/a.db", sha256: "0".repeat(64) };

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import type { PodSpec } from "../../../../operator/resources/kubernetes-objects.ts";
-import { podTemplate } from "../../../../operator/resources/pod/pod-template.ts";
-import { restoreJob } from "../../../../operator/resources/restore/restore-job.ts";
-import { everyJob } from "../../../support/operator/operator-jobs.ts";
-import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../support/operator/operator-platform.ts";
+import type { PodSpec } from "#/operator/resources/kubernetes-objects.ts";
+import { podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import { restoreJob } from "#/operator/resources/restore/restore-job.ts";
+import { everyJob } from "#/test/support/operator/operator-jobs.ts";
+import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 /** Kinds of volumes that the restricted profile of the Pod Security Standards allows. */
 const ALLOWED_VOLUMES = new Set([

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { clientService } from "../../../../operator/resources/network/client-service.ts";
-import { headlessService } from "../../../../operator/resources/network/headless-service.ts";
-import { serviceAccount } from "../../../../operator/resources/workload/service-account.ts";
-import { memberSelector } from "../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+import { clientService } from "#/operator/resources/network/client-service.ts";
+import { headlessService } from "#/operator/resources/network/headless-service.ts";
+import { serviceAccount } from "#/operator/resources/workload/service-account.ts";
+import { memberSelector } from "#/operator/types/names.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 test("members find each other by name before they are ready", () => {
   const { metadata, spec } = headlessService(etcdCluster());

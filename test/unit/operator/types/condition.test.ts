@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { findCondition, isTrue, setCondition, timestamp } from "../../../../operator/types/condition.ts";
+import { findCondition, isTrue, setCondition, timestamp } from "#/operator/types/condition.ts";
 
 const AT_NINE = Date.UTC(2026, 10, 21, 9, 0, 0, 123);
 const AT_TEN = Date.UTC(2026, 10, 21, 10);

@@ -1,9 +1,9 @@
 import { readdirSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { CLUSTER_REASONS } from "../../../../operator/types/cluster/condition-reason.ts";
-import { customResourceDefinition, KINDS } from "../../../../operator/types/custom-resource-definition.ts";
-import { EVENT_REASONS } from "../../../../operator/types/event-reason.ts";
-import type { Schema } from "../../../../operator/types/schema/schema.ts";
+import { CLUSTER_REASONS } from "#/operator/types/cluster/condition-reason.ts";
+import { customResourceDefinition, KINDS } from "#/operator/types/custom-resource-definition.ts";
+import { EVENT_REASONS } from "#/operator/types/event-reason.ts";
+import type { Schema } from "#/operator/types/schema/schema.ts";
 
 interface SchemaField {
   readonly path: string;

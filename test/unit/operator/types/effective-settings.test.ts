@@ -4,8 +4,8 @@ import {
   effectiveSettings,
   settingsStatus,
   withEffectiveSettings,
-} from "../../../../operator/types/cluster/effective-settings.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
+} from "#/operator/types/cluster/effective-settings.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const HOUR = { mode: "Periodic", retention: "1h" };
 const REQUESTS = { cpu: "100m", memory: "256Mi" };

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ETCD_CLUSTER_SPEC } from "../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { KINDS } from "../../../../operator/types/custom-resource-definition.ts";
-import { ETCD_RESTORE_SPEC } from "../../../../operator/types/restore/etcd-restore.ts";
-import type { Schema } from "../../../../operator/types/schema/schema.ts";
+import { ETCD_CLUSTER_SPEC } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { KINDS } from "#/operator/types/custom-resource-definition.ts";
+import { ETCD_RESTORE_SPEC } from "#/operator/types/restore/etcd-restore.ts";
+import type { Schema } from "#/operator/types/schema/schema.ts";
 import { FIELD_RIGHTS } from "./field-rights.ts";
 
 const TEMPLATE = ETCD_RESTORE_SPEC.properties.template;

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { hexId, parseHexId } from "../../../../operator/types/hex-id.ts";
+import { hexId, parseHexId } from "#/operator/types/hex-id.ts";
 
 test("an ID is formatted in lowercase hex, as etcdctl prints it", () => {
   expect(hexId(0x8e9e05c52164694dn)).toBe("8e9e05c52164694d");

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sampleLabels, sampleLines, seriesValue } from "../../../../operator/types/metrics-text.ts";
+import { sampleLabels, sampleLines, seriesValue } from "#/operator/types/metrics-text.ts";
 
 const TEXT = `# HELP keys Number of keys.
 keys_total 7

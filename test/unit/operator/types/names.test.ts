@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { fetchedSnapshotPath } from "../../../../operator/types/backup/backup-layout.ts";
-import { BACKUP_NAME_MAX } from "../../../../operator/types/backup/etcd-backup.ts";
-import { SCHEDULE_NAME_MAX } from "../../../../operator/types/backup/etcd-backup-schedule.ts";
-import { CLUSTER_NAME_MAX } from "../../../../operator/types/cluster/etcd-cluster.ts";
+import { fetchedSnapshotPath } from "#/operator/types/backup/backup-layout.ts";
+import { BACKUP_NAME_MAX } from "#/operator/types/backup/etcd-backup.ts";
+import { SCHEDULE_NAME_MAX } from "#/operator/types/backup/etcd-backup-schedule.ts";
+import { CLUSTER_NAME_MAX } from "#/operator/types/cluster/etcd-cluster.ts";
 import {
   backupJobName,
   claimName,
@@ -21,7 +21,7 @@ import {
   podName,
   scheduledBackupName,
   formatLabelSelector,
-} from "../../../../operator/types/names.ts";
+} from "#/operator/types/names.ts";
 
 const CLUSTER = { name: "x", namespace: "ns" };
 const LABEL_MAX = 63;

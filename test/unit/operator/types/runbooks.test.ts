@@ -1,15 +1,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { backupReadiness } from "../../../../operator/plan/backup/backup-readiness.ts";
-import { STALLED_REASONS, DEGRADED_REASONS } from "../../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { clusterStatus } from "../../../../operator/plan/cluster/status/cluster-status.ts";
-import { wait } from "../../../../operator/plan/cluster/make-decision.ts";
-import { CONDITIONS, findCondition } from "../../../../operator/types/condition.ts";
-import { RUNBOOKS } from "../../../../operator/types/cluster/runbook.ts";
-import { repositoryRoot } from "../../../../tools/repository-root.ts";
-import { etcdCluster } from "../../../support/operator/operator-objects.ts";
-import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "../../../support/docs/runbook-pages.ts";
+import { backupReadiness } from "#/operator/plan/backup/backup-readiness.ts";
+import { STALLED_REASONS, DEGRADED_REASONS } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { clusterStatus } from "#/operator/plan/cluster/status/cluster-status.ts";
+import { wait } from "#/operator/plan/cluster/make-decision.ts";
+import { CONDITIONS, findCondition } from "#/operator/types/condition.ts";
+import { RUNBOOKS } from "#/operator/types/cluster/runbook.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { RUNBOOK_COMMANDS, RUNBOOK_PAGES } from "#/test/support/docs/runbook-pages.ts";
 import { observed } from "../plan/observed.ts";
 
 test.each([...new Set([...STALLED_REASONS, ...DEGRADED_REASONS])])(

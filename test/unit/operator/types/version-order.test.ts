@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isVersionAtLeast, sortVersions } from "../../../../operator/types/version-order.ts";
+import { isVersionAtLeast, sortVersions } from "#/operator/types/version-order.ts";
 
 test("versions sort by their numbers, and a prerelease comes before its release", () => {
   const ascending = ["unknown", "0.9.0", "0.10.0-alpha.1", "0.10.0-rc.2", "0.10.0-rc.10", "0.10.0", "3.7"];

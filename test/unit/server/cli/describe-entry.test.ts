@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { describeEntry } from "../../../../server/cli/wal/describe-entry.ts";
-import { EntryType } from "../../../../server/lib/proto/raft-message.ts";
+import { describeEntry } from "#/server/cli/wal/describe-entry.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
 
 test.each([
   [[], "empty", "{}"],

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { memberConfig, podPeerUrl, type PodSettings } from "../../../../server/cli/member-flags.ts";
+import { memberConfig, podPeerUrl, type PodSettings } from "#/server/cli/member-flags.ts";
 
 const POD_SETTINGS: PodSettings = {
   clusterUid: "uid",

@@ -1,12 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { Backoff } from "../../../../server/client/backoff.ts";
-import type { CallOptions } from "../../../../server/client/calls.ts";
-import { acquireWithLease } from "../../../../server/client/acquire-with-lease.ts";
-import { LeaseGrantResponseSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { ManualTiming, settled } from "../../../support/time/manual-timing.ts";
-import { ScriptedStream } from "../../../support/clients/scripted-stream.ts";
+import { Backoff } from "#/server/client/backoff.ts";
+import type { CallOptions } from "#/server/client/calls.ts";
+import { acquireWithLease } from "#/server/client/acquire-with-lease.ts";
+import { LeaseGrantResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { ManualTiming, settled } from "#/test/support/time/manual-timing.ts";
+import { ScriptedStream } from "#/test/support/clients/scripted-stream.ts";
 
 const UNAVAILABLE = new RpcError(Code.UNAVAILABLE, "away");
 

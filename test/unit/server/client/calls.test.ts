@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { methodCodec } from "../../../../server/client/calls.ts";
-import { KV, ResponseOpSchema, TxnResponseSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import { methodCodec } from "#/server/client/calls.ts";
+import { KV, ResponseOpSchema, TxnResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 
 /** etcd's limit on the operations in one txn, which also bounds the nesting depth. */
 const LEVELS = 128;

@@ -1,10 +1,10 @@
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../server/client/client.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { Client } from "#/server/client/client.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { fakeEtcd } from "#/test/support/operator/fake-etcd.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const rangeHandlers = { kv: { range: () => ({ count: 1n }) } };
 

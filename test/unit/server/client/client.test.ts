@@ -1,16 +1,16 @@
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { Client } from "../../../../server/client/client.ts";
-import { faultStatus } from "../../../../server/lib/rpc/fault-status.ts";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { pause } from "../../../../server/lib/timers/pause.ts";
-import { TestCA } from "../../../support/tls/certificates.ts";
-import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
-import { checkFigure } from "../../../support/harness/check-figure.ts";
+import { Client } from "#/server/client/client.ts";
+import { faultStatus } from "#/server/lib/rpc/fault-status.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { pause } from "#/server/lib/timers/pause.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { fakeEtcd } from "#/test/support/operator/fake-etcd.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { checkFigure } from "#/test/support/harness/check-figure.ts";
 
-vi.mock("../../../../server/lib/timers/pause.ts", { spy: true });
+vi.mock("#/server/lib/timers/pause.ts", { spy: true });
 
 function createClient(...options: ConstructorParameters<typeof Client>): Client {
   const client = new Client(...options);

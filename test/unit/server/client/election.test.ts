@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { observeLeaders, type ElectionClient, type Leader } from "../../../../server/client/election.ts";
-import { LeaderResponseSchema, type LeaderResponse } from "../../../../server/lib/proto/gen/v3election_pb.js";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { ManualTiming, settled } from "../../../support/time/manual-timing.ts";
-import { ScriptedStream } from "../../../support/clients/scripted-stream.ts";
-import { bytes } from "../../../support/storage/test-machine.ts";
+import { observeLeaders, type ElectionClient, type Leader } from "#/server/client/election.ts";
+import { LeaderResponseSchema, type LeaderResponse } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { ManualTiming, settled } from "#/test/support/time/manual-timing.ts";
+import { ScriptedStream } from "#/test/support/clients/scripted-stream.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 
 type Stream = ScriptedStream<never, LeaderResponse>;
 

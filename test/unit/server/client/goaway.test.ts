@@ -3,11 +3,11 @@ import { constants, createServer, type ServerHttp2Stream } from "node:http2";
 import { createServer as createTcpServer, connect, type AddressInfo, type Server, type Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../server/client/client.ts";
-import { methodCodec } from "../../../../server/client/calls.ts";
-import { KV } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { UpstreamChannel } from "../../../../server/api/proxy/upstream/upstream-channel.ts";
-import { Code } from "../../../../server/lib/rpc/status.ts";
+import { Client } from "#/server/client/client.ts";
+import { methodCodec } from "#/server/client/calls.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { UpstreamChannel } from "#/server/api/proxy/upstream/upstream-channel.ts";
+import { Code } from "#/server/lib/rpc/status.ts";
 
 const PING_INTERVAL_MS = 20;
 /** A timeout that even a slow machine does not reach. */

@@ -1,15 +1,15 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { KeptLease } from "../../../../server/client/kept-lease.ts";
+import { KeptLease } from "#/server/client/kept-lease.ts";
 import {
   LeaseGrantResponseSchema,
   LeaseKeepAliveResponseSchema,
   type LeaseKeepAliveRequestSchema,
   type LeaseKeepAliveResponse,
-} from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { ManualTiming, settled } from "../../../support/time/manual-timing.ts";
-import { ScriptedStream } from "../../../support/clients/scripted-stream.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { ManualTiming, settled } from "#/test/support/time/manual-timing.ts";
+import { ScriptedStream } from "#/test/support/clients/scripted-stream.ts";
 
 type Stream = ScriptedStream<MessageInitShape<typeof LeaseKeepAliveRequestSchema>, LeaseKeepAliveResponse>;
 

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Client, Code, RpcError } from "../../../../server/client/client.ts";
-import { CompactedError } from "../../../../server/client/compacted-error.ts";
-import { KeySpace } from "../../../../server/client/key-space.ts";
-import type { PutRequest, RangeRequest, TxnRequest } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { fakeEtcd } from "../../../support/operator/fake-etcd.ts";
+import { Client, Code, RpcError } from "#/server/client/client.ts";
+import { CompactedError } from "#/server/client/compacted-error.ts";
+import { KeySpace } from "#/server/client/key-space.ts";
+import type { PutRequest, RangeRequest, TxnRequest } from "#/server/lib/proto/gen/rpc_pb.js";
+import { fakeEtcd } from "#/test/support/operator/fake-etcd.ts";
 
 async function createKeySpace(methods: Parameters<typeof fakeEtcd>[0], prefix = "app/"): Promise<KeySpace> {
   const { endpoint } = await fakeEtcd(methods);

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Login } from "../../../../server/client/login.ts";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
+import { Login } from "#/server/client/login.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
 
 const EXPIRED = new RpcError(Code.UNAUTHENTICATED, "etcdserver: invalid auth token");
 const OLD_AUTH_REVISION = new RpcError(Code.INVALID_ARGUMENT, "etcdserver: revision of auth store is old");

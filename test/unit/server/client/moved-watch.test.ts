@@ -3,10 +3,10 @@ import { createServer, type ServerHttp2Stream } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../server/client/client.ts";
-import { watchChanges } from "../../../../server/client/watch-changes.ts";
-import { WatchRequestSchema, WatchResponseSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code } from "../../../../server/lib/rpc/status.ts";
+import { Client } from "#/server/client/client.ts";
+import { watchChanges } from "#/server/client/watch-changes.ts";
+import { WatchRequestSchema, WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code } from "#/server/lib/rpc/status.ts";
 
 type Response = MessageInitShape<typeof WatchResponseSchema>;
 

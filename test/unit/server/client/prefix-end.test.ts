@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { prefixEnd } from "../../../../server/client/prefix-end.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
 
 test.each([
   ["a", "b"],

@@ -1,7 +1,7 @@
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import { redialingClient } from "../../../../server/client/redialing-channel.ts";
+import { redialingClient } from "#/server/client/redialing-channel.ts";
 
 const same = (bytes: Buffer): Buffer => bytes;
 

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { decodeText, encodeText } from "../../../../server/client/text-bytes.ts";
+import { decodeText, encodeText } from "#/server/client/text-bytes.ts";
 
 const piece = fc.oneof(
   fc.uint8Array({ maxLength: 4 }),

@@ -1,16 +1,12 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { CompactedError } from "../../../../server/client/compacted-error.ts";
-import { watchChanges, type WatchBatch, type WatchOptions } from "../../../../server/client/watch-changes.ts";
-import { WatchRefusedError } from "../../../../server/client/watch-refused-error.ts";
-import {
-  WatchResponseSchema,
-  type WatchRequestSchema,
-  type WatchResponse,
-} from "../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code, RpcError } from "../../../../server/lib/rpc/status.ts";
-import { ManualTiming, settled } from "../../../support/time/manual-timing.ts";
-import { ScriptedStream } from "../../../support/clients/scripted-stream.ts";
+import { CompactedError } from "#/server/client/compacted-error.ts";
+import { watchChanges, type WatchBatch, type WatchOptions } from "#/server/client/watch-changes.ts";
+import { WatchRefusedError } from "#/server/client/watch-refused-error.ts";
+import { WatchResponseSchema, type WatchRequestSchema, type WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { ManualTiming, settled } from "#/test/support/time/manual-timing.ts";
+import { ScriptedStream } from "#/test/support/clients/scripted-stream.ts";
 
 type Stream = ScriptedStream<MessageInitShape<typeof WatchRequestSchema>, WatchResponse>;
 

@@ -1,8 +1,8 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { assert, array, bigInt, boolean, integer, property, record } from "fast-check";
 import { expect, test } from "vitest";
-import { FROM_NOW_ON, nextRevisionAfter } from "../../../../server/client/watch-position.ts";
-import { WatchResponseSchema } from "../../../../server/lib/proto/gen/rpc_pb.js";
+import { FROM_NOW_ON, nextRevisionAfter } from "#/server/client/watch-position.ts";
+import { WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 
 type Fields = Omit<MessageInitShape<typeof WatchResponseSchema>, "$typeName">;
 

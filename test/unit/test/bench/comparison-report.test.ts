@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { pooledPercentile, type Histogram } from "../../../bench/shared/histogram.ts";
-import { checkMeasured, summarizeFigure, type Sample } from "../../../bench/shared/summary.ts";
-import { comparisonTable } from "../../../bench/shared/comparison-table.ts";
-import { CASES, stepName } from "../../../bench/steady/cases.ts";
-import { steadyLayout } from "../../../bench/steady/layout.ts";
+import { pooledPercentile, type Histogram } from "#/test/bench/shared/histogram.ts";
+import { checkMeasured, summarizeFigure, type Sample } from "#/test/bench/shared/summary.ts";
+import { comparisonTable } from "#/test/bench/shared/comparison-table.ts";
+import { CASES, stepName } from "#/test/bench/steady/cases.ts";
+import { steadyLayout } from "#/test/bench/steady/layout.ts";
 
 const SERVERS = [{ label: "etcd" }, { label: "Kvorum" }];
 

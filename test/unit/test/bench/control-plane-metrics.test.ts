@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { increase } from "../../../bench/control-plane/counters.ts";
-import { callMix, failedCalls, parseStoreCalls } from "../../../bench/control-plane/store-calls.ts";
+import { increase } from "#/test/bench/control-plane/counters.ts";
+import { callMix, failedCalls, parseStoreCalls } from "#/test/bench/control-plane/store-calls.ts";
 import {
   failedRequests,
   parseStoreRequests,
   requestFigures,
   writeMix,
-} from "../../../bench/control-plane/store-requests.ts";
+} from "#/test/bench/control-plane/store-requests.ts";
 
 /** Returns an API server's page for one operation. The counts are those up to 5 ms, up to 25 ms, and in all. */
 function requestPage(operation: string, [fast, medium, all]: readonly [number, number, number], errors = 0): string {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { stateDifferences, type DesiredState, type ObservedState } from "../../../bench/control-plane/desired-state.ts";
-import { checkedSizes, deploymentSizes } from "../../../bench/control-plane/sizes.ts";
-import type { KubeObject } from "../../../external/server/api/control-plane/kube-api.ts";
+import { stateDifferences, type DesiredState, type ObservedState } from "#/test/bench/control-plane/desired-state.ts";
+import { checkedSizes, deploymentSizes } from "#/test/bench/control-plane/sizes.ts";
+import type { KubeObject } from "#/test/external/server/api/control-plane/kube-api.ts";
 
 function object(name: string, metadata: Partial<KubeObject["metadata"]> = {}): KubeObject {
   return { metadata: { name, uid: name, resourceVersion: "1", ...metadata } };

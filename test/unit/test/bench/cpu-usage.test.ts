@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { productionLayout } from "../../../bench/production/layout.ts";
-import { comparisonTable } from "../../../bench/shared/comparison-table.ts";
-import { cpuUsage, perOperation, type CpuReading } from "../../../bench/shared/cpu-usage.ts";
+import { productionLayout } from "#/test/bench/production/layout.ts";
+import { comparisonTable } from "#/test/bench/shared/comparison-table.ts";
+import { cpuUsage, perOperation, type CpuReading } from "#/test/bench/shared/cpu-usage.ts";
 
 function reading(pid: number, seconds: number, threads: Readonly<Record<string, number>>): CpuReading {
   return { pid, seconds, threadSeconds: new Map(Object.entries(threads)) };

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
-import { fileLimitProblem } from "../../../bench/crowd/file-limit.ts";
-import { CROWD_LAYOUT } from "../../../bench/crowd/layout.ts";
-import { DEFAULT_AGENTS, sizesFor } from "../../../bench/crowd/sizes.ts";
-import { comparisonTable } from "../../../bench/shared/comparison-table.ts";
+import { fileLimitProblem } from "#/test/bench/crowd/file-limit.ts";
+import { CROWD_LAYOUT } from "#/test/bench/crowd/layout.ts";
+import { DEFAULT_AGENTS, sizesFor } from "#/test/bench/crowd/sizes.ts";
+import { comparisonTable } from "#/test/bench/shared/comparison-table.ts";
 
 /** Renders one figure, with a value for each round of each server. */
 function report(figure: string, values: Readonly<Record<string, readonly number[]>>): [row: string, met: unknown[]] {

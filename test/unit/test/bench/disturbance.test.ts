@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DisturbanceMeter, parseMachineStat } from "../../../bench/shared/disturbance-meter.ts";
-import { disturbanceReasons, machinePercent } from "../../../bench/shared/disturbance.ts";
-import { otherProgramsCpuSeconds, parseProcess } from "../../../bench/shared/other-programs.ts";
-import { SpeedProbe } from "../../../bench/shared/speed-probe.ts";
+import { DisturbanceMeter, parseMachineStat } from "#/test/bench/shared/disturbance-meter.ts";
+import { disturbanceReasons, machinePercent } from "#/test/bench/shared/disturbance.ts";
+import { otherProgramsCpuSeconds, parseProcess } from "#/test/bench/shared/other-programs.ts";
+import { SpeedProbe } from "#/test/bench/shared/speed-probe.ts";
 
 const COUNTERS = { seconds: 100, cores: 2, stealSeconds: 7, otherCpuSeconds: 30 };
 

@@ -1,13 +1,13 @@
 import { expect, test, vi } from "vitest";
-import { BASELINE_COMMIT } from "../../../../tools/verify/baseline-commit.ts";
-import { LISTS } from "../../../../tools/verify/lists.ts";
-import { productionLayout } from "../../../bench/production/layout.ts";
-import { comparisonTable } from "../../../bench/shared/comparison-table.ts";
-import { earlierCommit } from "../../../bench/shared/earlier-commit.ts";
-import { extraContenders } from "../../../bench/shared/extra-contenders.ts";
-import type { TableLayout } from "../../../bench/shared/table.ts";
-import { steadyLayout } from "../../../bench/steady/layout.ts";
-import { LAST_RELEASE } from "../../../integration/promises/releases.ts";
+import { BASELINE_COMMIT } from "#/tools/verify/baseline-commit.ts";
+import { LISTS } from "#/tools/verify/lists.ts";
+import { productionLayout } from "#/test/bench/production/layout.ts";
+import { comparisonTable } from "#/test/bench/shared/comparison-table.ts";
+import { earlierCommit } from "#/test/bench/shared/earlier-commit.ts";
+import { extraContenders } from "#/test/bench/shared/extra-contenders.ts";
+import type { TableLayout } from "#/test/bench/shared/table.ts";
+import { steadyLayout } from "#/test/bench/steady/layout.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
 
 const HASH = "1a2b3c4d".repeat(5);
 const STEADY = steadyLayout([]);

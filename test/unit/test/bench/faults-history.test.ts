@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { failureCounts, historyFigures } from "../../../bench/faults/figures.ts";
-import { hasPassed, type Call, type History } from "../../../bench/faults/history.ts";
-import { safetyViolations, type StoredKey } from "../../../bench/faults/safety.ts";
+import { failureCounts, historyFigures } from "#/test/bench/faults/figures.ts";
+import { hasPassed, type Call, type History } from "#/test/bench/faults/history.ts";
+import { safetyViolations, type StoredKey } from "#/test/bench/faults/safety.ts";
 
 const FIRST: Call = { kind: "put", number: 0, startMs: 0, atMs: 10, revision: 2 };
 const SECOND: Call = { kind: "put", number: 1, startMs: 20, atMs: 30, revision: 3 };

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { FEATURES } from "../../../bench/features/feature-list.ts";
-import { rowsOf } from "../../../bench/features/feature.ts";
-import { featureReport } from "../../../bench/features/report.ts";
+import { FEATURES } from "#/test/bench/features/feature-list.ts";
+import { rowsOf } from "#/test/bench/features/feature.ts";
+import { featureReport } from "#/test/bench/features/report.ts";
 
 const ROWS = rowsOf(FEATURES);
 const contenders = [{ label: "etcd" }, { label: "Kvorum" }];

@@ -1,6 +1,6 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { interleave } from "../../../bench/shared/interleave.ts";
+import { interleave } from "#/test/bench/shared/interleave.ts";
 
 function task(log, name, slices) {
   return async (yieldSlice) => {

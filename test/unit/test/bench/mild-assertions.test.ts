@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { ASSERTIONS, type AssertionName, type Evidence } from "../../../bench/faults/mild/assertions.ts";
-import { WAITS, type Observation, type Wait } from "../../../bench/faults/mild/observations.ts";
+import { ASSERTIONS, type AssertionName, type Evidence } from "#/test/bench/faults/mild/assertions.ts";
+import { WAITS, type Observation, type Wait } from "#/test/bench/faults/mild/observations.ts";
 
 const SHORT_ROUND = { startMs: 1000, endMs: 4000, outageMs: 900 };
 const LONG_ROUND = { startMs: 4000, endMs: 8000, outageMs: 1010 };

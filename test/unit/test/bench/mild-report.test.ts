@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { ASSERTIONS, type Evidence } from "../../../bench/faults/mild/assertions.ts";
-import { findings, judge } from "../../../bench/faults/mild/judge.ts";
-import { resultTable } from "../../../bench/faults/mild/result-table.ts";
+import { ASSERTIONS, type Evidence } from "#/test/bench/faults/mild/assertions.ts";
+import { findings, judge } from "#/test/bench/faults/mild/judge.ts";
+import { resultTable } from "#/test/bench/faults/mild/result-table.ts";
 
 const CASE = { asserts: ["calls"], kvorumOnly: ["keepalives"] } as const;
 const LOST_LEASE: Evidence = {

@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
-import { productionLayout } from "../../../bench/production/layout.ts";
-import { roundParts } from "../../../bench/production/round.ts";
-import { STEPS } from "../../../bench/production/steps.ts";
-import { summarizeFigure, type Sample } from "../../../bench/shared/summary.ts";
-import { comparisonTable } from "../../../bench/shared/comparison-table.ts";
-import { findTarget } from "../../../bench/production/targets.ts";
+import { productionLayout } from "#/test/bench/production/layout.ts";
+import { roundParts } from "#/test/bench/production/round.ts";
+import { STEPS } from "#/test/bench/production/steps.ts";
+import { summarizeFigure, type Sample } from "#/test/bench/shared/summary.ts";
+import { comparisonTable } from "#/test/bench/shared/comparison-table.ts";
+import { findTarget } from "#/test/bench/production/targets.ts";
 
 const SMALL_WORKLOAD = { keys: 100_000, valueBytes: 1024, seconds: 6 };
 const GET_STEP = "random get, 100 clients";

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { nonNegativeInteger } from "../../../bench/shared/numbers.ts";
-import { Rounds } from "../../../bench/shared/rounds.ts";
+import { nonNegativeInteger } from "#/test/bench/shared/numbers.ts";
+import { Rounds } from "#/test/bench/shared/rounds.ts";
 
 /** Runs one round. A measurement such as "etcd 2" is a server with its attempt. */
 async function runRound(maxRepeats: number, disturbed: readonly string[]) {

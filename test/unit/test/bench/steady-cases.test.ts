@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
-import { must } from "../../../../server/lib/base/assert.ts";
-import { comparisonTable } from "../../../bench/shared/comparison-table.ts";
-import { CASES, describeExtent, type SteadyCase } from "../../../bench/steady/cases.ts";
-import { steadyLayout } from "../../../bench/steady/layout.ts";
-import { selectCases, steadyCommand } from "../../../bench/steady/options.ts";
-import { wakeUpsBetween } from "../../../bench/steady/wake-ups.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { comparisonTable } from "#/test/bench/shared/comparison-table.ts";
+import { CASES, describeExtent, type SteadyCase } from "#/test/bench/steady/cases.ts";
+import { steadyLayout } from "#/test/bench/steady/layout.ts";
+import { selectCases, steadyCommand } from "#/test/bench/steady/options.ts";
+import { wakeUpsBetween } from "#/test/bench/steady/wake-ups.ts";
 
 function casesOf(args: string): readonly SteadyCase[] {
   return selectCases(steadyCommand().parse(args.split(" "), { from: "user" }));

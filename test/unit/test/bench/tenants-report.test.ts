@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { ALONE, WITH_LIMITS } from "../../../bench/tenants/floods.ts";
-import { AUDITED, NO_POLICY, QUOTAS } from "../../../bench/tenants/put-cost.ts";
-import { costTable, floodTable } from "../../../bench/tenants/tables.ts";
+import { ALONE, WITH_LIMITS } from "#/test/bench/tenants/floods.ts";
+import { AUDITED, NO_POLICY, QUOTAS } from "#/test/bench/tenants/put-cost.ts";
+import { costTable, floodTable } from "#/test/bench/tenants/tables.ts";
 
 const verdicts = { checkFigure: vi.fn() };
 const cells = (table: string, text: string): string[][] =>

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { matchingLines, logCounts } from "../../../external/server/api/control-plane/log-counts.ts";
+import { matchingLines, logCounts } from "#/test/external/server/api/control-plane/log-counts.ts";
 
 const LOG = [
   "W1 1 cacher.go:182] Terminating all watchers from cacher pods",

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { metricSum, metricValues } from "../../../external/server/api/control-plane/metric-values.ts";
+import { metricSum, metricValues } from "#/test/external/server/api/control-plane/metric-values.ts";
 
 const PAGE = `# HELP fills_total Times.
 # TYPE fills_total counter

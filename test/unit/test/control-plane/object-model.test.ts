@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { ObjectModel, type StateOrAbsent } from "../../../external/server/api/control-plane/object-model.ts";
+import { ObjectModel, type StateOrAbsent } from "#/test/external/server/api/control-plane/object-model.ts";
 
 const stateAt = (content: string, resourceVersion: number): StateOrAbsent => ({
   content,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { PodLedger } from "../../../external/server/api/control-plane/pod-ledger.ts";
+import { PodLedger } from "#/test/external/server/api/control-plane/pod-ledger.ts";
 
 function ledger(): PodLedger {
   const pods = new PodLedger();

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { KubeObject } from "../../../external/server/api/control-plane/kube-api.ts";
-import { unsettledReasons } from "../../../external/server/api/control-plane/settled.ts";
+import type { KubeObject } from "#/test/external/server/api/control-plane/kube-api.ts";
+import { unsettledReasons } from "#/test/external/server/api/control-plane/settled.ts";
 
 const DESIRED = new Map([["web", 2]]);
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import type { KubeEvent, KubeObject } from "../../../external/server/api/control-plane/kube-api.ts";
-import { differences, listToView, WatchedState } from "../../../external/server/api/control-plane/watched-state.ts";
+import type { KubeEvent, KubeObject } from "#/test/external/server/api/control-plane/kube-api.ts";
+import { differences, listToView, WatchedState } from "#/test/external/server/api/control-plane/watched-state.ts";
 
 function object(name: string, resourceVersion: number): KubeObject {
   return { metadata: { namespace: "n", name, uid: name, resourceVersion: String(resourceVersion) } };

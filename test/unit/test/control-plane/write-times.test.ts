@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { WriteTimes } from "../../../external/server/api/control-plane/write-times.ts";
+import { WriteTimes } from "#/test/external/server/api/control-plane/write-times.ts";
 
 test("computes percentiles over all writes, and the longest gap between acknowledgments", () => {
   const times = new WriteTimes();

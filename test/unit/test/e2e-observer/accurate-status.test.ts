@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { accurateStatus } from "../../../e2e/observer/accurate-status.ts";
+import { accurateStatus } from "#/test/e2e/observer/accurate-status.ts";
 import { observation } from "./observations.ts";
 
 const timestampsBetween = (fromMs: number, toMs: number): readonly number[] =>

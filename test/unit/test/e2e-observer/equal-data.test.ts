@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { equalData, type MemberHash } from "../../../e2e/observer/equal-data.ts";
+import { equalData, type MemberHash } from "#/test/e2e/observer/equal-data.ts";
 
 const memberHash = (member: string, overrides: Partial<MemberHash> = {}): MemberHash => {
   return { member, revision: 9, hash: 7, compactRevision: -1, ...overrides };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { increasingRevisions } from "../../../e2e/observer/increasing-revisions.ts";
+import { increasingRevisions } from "#/test/e2e/observer/increasing-revisions.ts";
 
 describe("I5: a watcher's revisions strictly increase", () => {
   test("accepts increasing revisions", () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { longestGap } from "../../../e2e/observer/longest-gap.ts";
+import { longestGap } from "#/test/e2e/observer/longest-gap.ts";
 
 test.each([
   [[], 0],

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { noWriteLost, type AcknowledgedWrite, type StoredKey } from "../../../e2e/observer/no-write-lost.ts";
+import { noWriteLost, type AcknowledgedWrite, type StoredKey } from "#/test/e2e/observer/no-write-lost.ts";
 
 const write = (lane: number, n: number, revision: number): AcknowledgedWrite => {
   const key = `appended/${String(lane)}/${String(n)}`;

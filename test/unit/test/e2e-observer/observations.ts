@@ -1,4 +1,4 @@
-import type { ListedMember, Observation, ObservedPod } from "../../../e2e/observer/observation.ts";
+import type { ListedMember, Observation, ObservedPod } from "#/test/e2e/observer/observation.ts";
 
 /** Returns a voter or a learner of the cluster x. */
 export function member(id: string, ordinal: number, isLearner = false): ListedMember {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import type { ListedMember } from "../../../e2e/observer/observation.ts";
-import type { TimedMemberList } from "../../../e2e/observer/member-list-poller.ts";
-import { oneChangeAtATime } from "../../../e2e/observer/one-change-at-a-time.ts";
+import type { ListedMember } from "#/test/e2e/observer/observation.ts";
+import type { TimedMemberList } from "#/test/e2e/observer/member-list-poller.ts";
+import { oneChangeAtATime } from "#/test/e2e/observer/one-change-at-a-time.ts";
 import { member } from "./observations.ts";
 
 const threeVoters = [member("a", 0), member("b", 1), member("c", 2)];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { oneClusterId } from "../../../e2e/observer/one-cluster-id.ts";
+import { oneClusterId } from "#/test/e2e/observer/one-cluster-id.ts";
 import { observation, pod } from "./observations.ts";
 
 describe("I4: there is only one cluster ID", () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { quorumPreserved } from "../../../e2e/observer/quorum-preserved.ts";
+import { quorumPreserved } from "#/test/e2e/observer/quorum-preserved.ts";
 import { observation, member, pod, unresponsive, withoutMemberList } from "./observations.ts";
 
 const [a, b, c] = [pod("a", 0), pod("b", 1), pod("c", 2)];

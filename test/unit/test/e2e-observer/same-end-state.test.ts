@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { sameEndState, type EndState } from "../../../e2e/observer/same-end-state.ts";
+import { sameEndState, type EndState } from "#/test/e2e/observer/same-end-state.ts";
 
 const END_STATE: EndState = {
   clusterId: "c1",

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { judge, parseCases, parseReport } from "../../../privileged/server/api/kubernetes-integration/judge.ts";
+import { judge, parseCases, parseReport } from "#/test/privileged/server/api/kubernetes-integration/judge.ts";
 
 const run = (isPassed: boolean, cases: Record<string, string>, writes = 1, lostServers = 0) => ({
   isPassed,

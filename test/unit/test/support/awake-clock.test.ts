@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { AwakeClock } from "../../../support/time/awake-clock.ts";
+import { AwakeClock } from "#/test/support/time/awake-clock.ts";
 
 function startClock() {
   const time = { ms: 1000 };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { freePorts } from "../../../support/network/free-ports.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 
 test("concurrent callers get different ports", async () => {
   const ports = await Promise.all(Array.from({ length: 300 }, () => freePorts(2)));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { metricFamilies } from "../../../support/metrics/metric-families.ts";
+import { metricFamilies } from "#/test/support/metrics/metric-families.ts";
 
 const TEXT = `# HELP calls_total Calls.
 # TYPE calls_total counter

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { trendOf, type Point } from "../../../support/metrics/trend.ts";
+import { trendOf, type Point } from "#/test/support/metrics/trend.ts";
 
 const series = (valueAt: (x: number) => number): Point[] => Array.from({ length: 100 }, (_, x) => [x, valueAt(x)]);
 

@@ -1,13 +1,13 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { machineProblems } from "../../../../tools/kubernetes/check-machine.ts";
-import { standInPrograms } from "../../../support/processes/stand-in-programs.ts";
+import { machineProblems } from "#/tools/kubernetes/check-machine.ts";
+import { standInPrograms } from "#/test/support/processes/stand-in-programs.ts";
 
 const missingFiles = vi.hoisted(() => new Set<string>());
 vi.mock("node:fs", async (original) => ({
   ...(await original()),
   existsSync: (path) => !missingFiles.has(path.split("/").at(-1)),
 }));
-vi.mock("../../../../tools/kubernetes/pod-cgroups.ts", () => ({ missingControllers: () => [] }));
+vi.mock("#/tools/kubernetes/pod-cgroups.ts", () => ({ missingControllers: () => [] }));
 
 afterEach(() => {
   vi.unstubAllEnvs();

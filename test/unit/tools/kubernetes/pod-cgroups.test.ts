@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { WORKERS } from "../../../../tools/kubernetes/layout.ts";
-import { createWorkerCgroup, missingControllers } from "../../../../tools/kubernetes/pod-cgroups.ts";
-import { tempFolder } from "../../../support/harness/temp-folder.ts";
+import { WORKERS } from "#/tools/kubernetes/layout.ts";
+import { createWorkerCgroup, missingControllers } from "#/tools/kubernetes/pod-cgroups.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const [worker] = WORKERS;
 

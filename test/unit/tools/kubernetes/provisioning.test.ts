@@ -1,7 +1,7 @@
 import type { V1PersistentVolume, V1PersistentVolumeClaim } from "@kubernetes/client-node";
 import { describe, expect, test } from "vitest";
-import { PROVISIONER } from "../../../../tools/kubernetes/cluster-objects.ts";
-import { shouldReclaim, volumeFor, pendingVolumeName } from "../../../../tools/kubernetes/provisioning.ts";
+import { PROVISIONER } from "#/tools/kubernetes/cluster-objects.ts";
+import { shouldReclaim, volumeFor, pendingVolumeName } from "#/tools/kubernetes/provisioning.ts";
 
 const claim = {
   metadata: {

@@ -1,9 +1,9 @@
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { mebibytes, processMemory } from "../../../../support/processes/process-stats.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { mebibytes, processMemory } from "#/test/support/processes/process-stats.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { expensiveRequests, fill, KEYS, type ExpensiveRequest } from "./expensive-requests.ts";
 import { floods } from "./floods.ts";
 import { LatencyProbe } from "./latency-probe.ts";

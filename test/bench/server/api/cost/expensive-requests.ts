@@ -8,9 +8,9 @@ import {
   RangeRequest_SortTarget as SortTarget,
   type RequestOpSchema,
   type TxnRequestSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster } from "../../../../support/members/cluster.ts";
-import { bytes, details, type EtcdClient } from "../../../../support/clients/etcd-client.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes, details, type EtcdClient } from "#/test/support/clients/etcd-client.ts";
 
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 type Txn = MessageInitShape<typeof TxnRequestSchema>;

@@ -1,5 +1,5 @@
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
-import { EtcdClient } from "../../../../support/clients/etcd-client.ts";
+import { EtcdClient } from "#/test/support/clients/etcd-client.ts";
 
 /** The interval between the probe's calls. */
 const INTERVAL_MS = 20;

@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../../../../../server/client/client.ts";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { filledKey, fillKeys } from "../../../../support/clients/fill-keys.ts";
-import { EventLoopMonitor } from "../../../../support/metrics/event-loop-monitor.ts";
-import { mebibytes, processMemory } from "../../../../support/processes/process-stats.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { keepOption, parseNumber, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { checkNoWriteLost } from "../../../../support/clients/check-data.ts";
+import { Client } from "#/server/client/client.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { filledKey, fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { EventLoopMonitor } from "#/test/support/metrics/event-loop-monitor.ts";
+import { mebibytes, processMemory } from "#/test/support/processes/process-stats.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { keepOption, parseNumber, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { checkNoWriteLost } from "#/test/support/clients/check-data.ts";
 
 const values = suiteCommand(
   "event-loop",

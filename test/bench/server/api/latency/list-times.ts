@@ -3,17 +3,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { mebibytes, processCpuSeconds, processMemory } from "../../../../support/processes/process-stats.ts";
-import { serverBinary, type ServerBinary } from "../../../../support/members/server-binary.ts";
-import { parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import type { KubeApi, KubeList } from "../../../../external/server/api/control-plane/kube-api.ts";
-import {
-  makeStoreCertificate,
-  startApiServer,
-} from "../../../../external/server/api/control-plane/start-control-plane.ts";
-import { verifyStreaming } from "../../../../external/server/api/control-plane/verify-streaming.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { mebibytes, processCpuSeconds, processMemory } from "#/test/support/processes/process-stats.ts";
+import { serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
+import { parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { KubeApi, KubeList } from "#/test/external/server/api/control-plane/kube-api.ts";
+import { makeStoreCertificate, startApiServer } from "#/test/external/server/api/control-plane/start-control-plane.ts";
+import { verifyStreaming } from "#/test/external/server/api/control-plane/verify-streaming.ts";
 
 const values = suiteCommand(
   "list-times",

@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process";
 import { availableParallelism } from "node:os";
-import { Auth } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { serverBinary, type ServerBinary } from "../../../../support/members/server-binary.ts";
-import { serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { Auth } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
+import { serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 
 const values = suiteCommand(
   "login-time",

@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { KV, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { median } from "../../../shared/summary.ts";
-import type { EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { FILLED_VALUE_BYTES, filledKey, fillKeys } from "../../../../support/clients/fill-keys.ts";
-import { parseNumber, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { median } from "#/test/bench/shared/summary.ts";
+import type { EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { FILLED_VALUE_BYTES, filledKey, fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { parseNumber, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 
 const values = suiteCommand(
   "reopen-time",

@@ -1,12 +1,12 @@
 import { fork, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { hexId } from "../../../../../server/lib/base/ids.ts";
-import { Cluster } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { raftHeaders } from "../../../../../server/consensus/transport/network-identity.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { raisePriority } from "../../../../support/processes/raise-priority.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { hexId } from "#/server/lib/base/ids.ts";
+import { Cluster } from "#/server/lib/proto/gen/rpc_pb.js";
+import { raftHeaders } from "#/server/consensus/transport/network-identity.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { raisePriority } from "#/test/support/processes/raise-priority.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { HeartbeatStats } from "./listener-process.ts";
 
 /** No server listens at this URL. The learner never responds, so the leader sends it only heartbeats. */

@@ -1,18 +1,18 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { fillKeys } from "../../../../support/clients/fill-keys.ts";
-import { raisePriority } from "../../../../support/processes/raise-priority.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { keepOption, parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { expensiveRequests, fill, type ExpensiveRequest } from "../../api/cost/expensive-requests.ts";
-import { floods } from "../../api/cost/floods.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { raisePriority } from "#/test/support/processes/raise-priority.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { expensiveRequests, fill, type ExpensiveRequest } from "#/test/bench/server/api/cost/expensive-requests.ts";
+import { floods } from "#/test/bench/server/api/cost/floods.ts";
 import { largeWorkloads, logins } from "./large-workloads.ts";
 import { HeartbeatListener } from "./heartbeat-listener.ts";
 import { unreadFloods } from "./unread-floods.ts";
-import { withNodeOptions } from "../../../../support/processes/node-options.ts";
+import { withNodeOptions } from "#/test/support/processes/node-options.ts";
 
 const values = suiteCommand(
   "heartbeats",

@@ -1,14 +1,8 @@
-import {
-  Auth,
-  Compare_CompareResult,
-  Compare_CompareTarget,
-  KV,
-  Maintenance,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, type EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { filledKey } from "../../../../support/clients/fill-keys.ts";
-import { mebibytes } from "../../../../support/processes/process-stats.ts";
-import { call, txn, type ExpensiveRequest } from "../../api/cost/expensive-requests.ts";
+import { Auth, Compare_CompareResult, Compare_CompareTarget, KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, type EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { filledKey } from "#/test/support/clients/fill-keys.ts";
+import { mebibytes } from "#/test/support/processes/process-stats.ts";
+import { call, txn, type ExpensiveRequest } from "#/test/bench/server/api/cost/expensive-requests.ts";
 
 const TIMEOUT_MS = 120_000;
 const LOGINS = 300;

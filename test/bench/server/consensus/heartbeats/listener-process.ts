@@ -1,7 +1,7 @@
 import { get } from "node:http";
 import { monitorEventLoopDelay } from "node:perf_hooks";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { isLinkHeartbeat, MessageDecoder } from "../../../../../server/consensus/transport/message-codec.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { isLinkHeartbeat, MessageDecoder } from "#/server/consensus/transport/message-codec.ts";
 
 /*
  * This process opens a learner's stream to a leader and times the heartbeats on it. Start it with `fork`, passing the

@@ -1,15 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { KV, Maintenance, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import {
-  GreedyHost,
-  GREETING,
-  rawCall,
-  WEBSOCKET_REQUEST,
-  type RawCall,
-} from "../../../../support/network/greedy-host.ts";
-import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame } from "../../../../support/network/http2-frames.ts";
-import type { ExpensiveRequest } from "../../api/cost/expensive-requests.ts";
+import { KV, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { GreedyHost, GREETING, rawCall, WEBSOCKET_REQUEST, type RawCall } from "#/test/support/network/greedy-host.ts";
+import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame } from "#/test/support/network/http2-frames.ts";
+import type { ExpensiveRequest } from "#/test/bench/server/api/cost/expensive-requests.ts";
 
 const FLOOD_MS = 3000;
 const WATCHERS = 18_000;

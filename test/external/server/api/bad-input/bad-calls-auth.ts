@@ -1,5 +1,5 @@
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 const { put, range, deleteRange, txn, compact } = KV.method;

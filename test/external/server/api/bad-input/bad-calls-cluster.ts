@@ -1,4 +1,4 @@
-import { Cluster, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { Cluster, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 const { memberAdd, memberRemove, memberUpdate, memberPromote } = Cluster.method;

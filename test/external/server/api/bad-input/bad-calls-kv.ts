@@ -4,8 +4,8 @@ import {
   Compare_CompareTarget as Target,
   KV,
   type RequestOpSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 const { put, range, deleteRange, txn, compact } = KV.method;

@@ -1,4 +1,4 @@
-import { Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 const { leaseGrant, leaseRevoke, leaseTimeToLive, leaseKeepAlive, leaseLeases } = Lease.method;

@@ -1,7 +1,7 @@
-import { Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../server/lib/proto/gen/v3lock_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 const { lock, unlock } = Lock.method;

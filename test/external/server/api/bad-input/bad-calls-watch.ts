@@ -1,6 +1,6 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { Watch, type WatchCreateRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { Watch, type WatchCreateRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 const { watch } = Watch.method;

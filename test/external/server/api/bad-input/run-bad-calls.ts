@@ -1,7 +1,7 @@
 import { create, fromBinary, toBinary, toJson, type DescMessage } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
-import { Auth } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { rawExchange } from "../../../../support/clients/raw-exchange.ts";
+import { Auth } from "#/server/lib/proto/gen/rpc_pb.js";
+import { rawExchange } from "#/test/support/clients/raw-exchange.ts";
 import { pathOf, type BadCall } from "./bad-call.ts";
 import { BAD_CALLS } from "./bad-calls.ts";
 

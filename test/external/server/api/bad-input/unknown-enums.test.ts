@@ -5,10 +5,10 @@ import {
   KV,
   Maintenance,
   type AlarmType,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code } from "../../../../../server/lib/rpc/status.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code } from "#/server/lib/rpc/status.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 import { runBadCalls } from "./run-bad-calls.ts";
 import { badCall } from "./bad-call.ts";
 import { callsWithUnknownEnums } from "./unknown-enums.ts";

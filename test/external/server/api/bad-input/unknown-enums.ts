@@ -1,7 +1,7 @@
 import { ScalarType, type DescMessage, type DescMethod, type DescService } from "@bufbuild/protobuf";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../server/lib/proto/gen/v3lock_pb.js";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
 import { badCall, type BadCall } from "./bad-call.ts";
 
 /** Values that are not defined in any of etcd's enums. */

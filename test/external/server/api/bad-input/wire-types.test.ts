@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code } from "../../../../../server/lib/rpc/status.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code } from "#/server/lib/rpc/status.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 import { runBadCalls } from "./run-bad-calls.ts";
 import { badCall } from "./bad-call.ts";
 import { callsWithWrongWireTypes, REPEATED_ONEOFS } from "./wire-types.ts";

@@ -1,11 +1,5 @@
 import { create, ScalarType, toBinary, type DescField, type DescMessage } from "@bufbuild/protobuf";
-import {
-  KV,
-  RequestOpSchema,
-  type RequestOp,
-  Watch,
-  WatchRequestSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { KV, RequestOpSchema, type RequestOp, Watch, WatchRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 import { pathOf, rawCall, type BadCall } from "./bad-call.ts";
 import { METHODS } from "./unknown-enums.ts";
 

@@ -1,8 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cacheFolder } from "../../../../../tools/cache-folder.ts";
-import { runGo } from "../../../../../tools/programs/run-go.ts";
+import { cacheFolder } from "#/tools/cache-folder.ts";
+import { runGo } from "#/tools/programs/run-go.ts";
 
 /** A test program for a third-party client library, with the commands that build it and run its checks. */
 export interface ClientProgram {

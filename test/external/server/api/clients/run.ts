@@ -1,7 +1,7 @@
 import { spawn, spawnSync } from "node:child_process";
-import { serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import { programCacheFolder, CLIENT_PROGRAMS, type ClientProgram } from "./client-programs.ts";
 import { runRustSuite } from "./rust-suite.ts";
 import { startSecuredCluster, type SecuredCluster } from "./secured-cluster.ts";

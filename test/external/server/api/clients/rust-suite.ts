@@ -1,10 +1,10 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { cpSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { Client } from "../../../../../server/client/client.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import type { ServerBinary } from "../../../../support/members/server-binary.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
+import { Client } from "#/server/client/client.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
 
 /** The endpoint that the suite connects to. It is not configurable. */
 const CLIENT_URL = "http://127.0.0.1:2379";

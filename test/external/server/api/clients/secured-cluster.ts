@@ -2,11 +2,11 @@ import { generateKeyPairSync } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Client } from "../../../../../server/client/client.ts";
-import { prefixEnd } from "../../../../../server/client/prefix-end.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import type { ServerBinary } from "../../../../support/members/server-binary.ts";
+import { Client } from "#/server/client/client.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
 
 /** The connection details and credentials that a client needs. */
 export interface SecuredCluster {

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { KubeApi } from "./kube-api.ts";
 import type { ResourceWatcher } from "./resource-watcher.ts";
 import type { WatchedResource } from "./watched-resources.ts";

@@ -1,7 +1,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { kubernetesBinary } from "../../../../../tools/kubernetes/binaries.ts";
-import { LoggedProcess } from "../../../../support/processes/logged-process.ts";
+import { kubernetesBinary } from "#/tools/kubernetes/binaries.ts";
+import { LoggedProcess } from "#/test/support/processes/logged-process.ts";
 
 const STOP_TIMEOUT_MS = 30_000;
 

@@ -2,17 +2,17 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import {
   keepOption,
   parseNumber,
   seedOption,
   serverOption,
   suiteCommand,
-} from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
+} from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { makeStoreCertificate, startControlPlane, STORE_FLAGS, type ControlPlane } from "./start-control-plane.ts";
 import {
   verifyRun,

@@ -1,4 +1,4 @@
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ControlPlaneProgram } from "./control-plane-program.ts";
 import type { KubeApi } from "./kube-api.ts";
 

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
 
 const FIRST_KILL_MS = 20_000;
 const DOWNTIME_MS = 10_000;

@@ -1,4 +1,4 @@
-import { sampleLines } from "../../../../../operator/types/metrics-text.ts";
+import { sampleLines } from "#/operator/types/metrics-text.ts";
 
 /** Returns the values of one metric on a Prometheus page, keyed by their labels as printed. */
 export function metricValues(page: string, name: string): ReadonlyMap<string, number> {

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
 import { KubeFailure, type KubeApi, type KubeObject } from "./kube-api.ts";
 import { ObjectModel, type StateOrAbsent, type ObjectState } from "./object-model.ts";
 import type { WriteTimes } from "./write-times.ts";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 import { KubeFailure, type KubeApi, type KubeEvent, type KubeObject } from "./kube-api.ts";
 import type { WatchedResource } from "./watched-resources.ts";
 import { WatchedState } from "./watched-state.ts";

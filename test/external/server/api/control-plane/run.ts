@@ -1,6 +1,6 @@
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import type { Cluster } from "../../../../support/members/cluster.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import type { Cluster } from "#/test/support/members/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ControlPlane } from "./start-control-plane.ts";
 import type { KubeApi } from "./kube-api.ts";
 import { metricValues } from "./metric-values.ts";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { deploymentBody } from "./deployment-body.ts";
 import { KubeFailure, type KubeApi } from "./kube-api.ts";
 import { unsettledReasons } from "./settled.ts";

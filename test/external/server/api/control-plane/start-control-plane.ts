@@ -1,10 +1,10 @@
 import { generateKeyPairSync, randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import type { ClientTls } from "../../../../support/clients/etcd-client.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import type { ClientTls } from "#/test/support/clients/etcd-client.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { ControlPlaneProgram } from "./control-plane-program.ts";
 import { KubeApi } from "./kube-api.ts";
 

@@ -1,5 +1,5 @@
-import { bytes, EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { bytes, EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { compareAllKeys, compareMembers, compareWatcher } from "./compare-views.ts";
 import type { ControlPlaneProgram } from "./control-plane-program.ts";
 import { verifyStreaming } from "./verify-streaming.ts";

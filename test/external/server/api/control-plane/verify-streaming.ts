@@ -1,5 +1,5 @@
-import { KUBERNETES_MINOR } from "../../../../../tools/kubernetes/binaries.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { KUBERNETES_MINOR } from "#/tools/kubernetes/binaries.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import type { KubeApi } from "./kube-api.ts";
 import { matchingLines } from "./log-counts.ts";
 import { metricSum, metricValues } from "./metric-values.ts";

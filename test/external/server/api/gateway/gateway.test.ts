@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { runGatewayCalls, type GatewayResult } from "./run-gateway-calls.ts";
 
 /** Recorded from real etcd. Run with RECORD=1 to regenerate it. */

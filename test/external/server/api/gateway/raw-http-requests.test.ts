@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 import { RAW_HTTP_REQUESTS, statusAndLocation } from "./raw-http-requests.ts";
 
 async function collectStatuses(endpoint: string): Promise<Readonly<Record<string, string>>> {

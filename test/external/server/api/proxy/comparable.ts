@@ -1,4 +1,4 @@
-import { RpcError } from "../../../../../server/lib/rpc/status.ts";
+import { RpcError } from "#/server/lib/rpc/status.ts";
 
 /** Fields that differ between clusters or are random. */
 const OMITTED_FIELDS = new Set(["clusterId", "memberId", "raftTerm", "$typeName"]);

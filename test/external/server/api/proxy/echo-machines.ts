@@ -1,9 +1,9 @@
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { MachineChanges } from "../../../../support/faults/machine-changes.ts";
-import { RoutedNetwork } from "../../../../support/faults/routed-network.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
+import { MachineChanges } from "#/test/support/faults/machine-changes.ts";
+import { RoutedNetwork } from "#/test/support/faults/routed-network.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
 
 export const HOSTS = ["a", "b", "c"] as const;
 export type Host = (typeof HOSTS)[number];

@@ -2,14 +2,14 @@ import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startEtcd, startCluster } from "../../../../support/members/start-members.ts";
-import { GatewayProcess } from "../../../../support/network/gateway-process.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startProxy } from "../../../../support/members/running-proxy.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startEtcd, startCluster } from "#/test/support/members/start-members.ts";
+import { GatewayProcess } from "#/test/support/network/gateway-process.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
 
 const ss = (...args: string[]): string => execFileSync("ss", args, { encoding: "utf8" });
 

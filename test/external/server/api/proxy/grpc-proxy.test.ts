@@ -1,19 +1,19 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { seriesValue } from "../../../../../operator/types/metrics-text.ts";
-import { Client } from "../../../../../server/client/client.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { Client } from "#/server/client/client.ts";
 import {
   CompareSchema,
   TxnRequestSchema,
   WatchCreateRequest_FilterType as FilterType,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { startEtcd } from "../../../../support/members/start-members.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { startEtcd } from "#/test/support/members/start-members.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { comparable, comparableResult } from "./comparable.ts";
-import { startProxy, type Implementation, type RunningProxy } from "../../../../support/members/running-proxy.ts";
+import { startProxy, type Implementation, type RunningProxy } from "#/test/support/members/running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

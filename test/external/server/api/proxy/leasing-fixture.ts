@@ -1,13 +1,13 @@
 import { expect } from "vitest";
-import { sampleLines } from "../../../../../operator/types/metrics-text.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { bytes, text } from "../../../../support/storage/test-machine.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { startProxy, type Implementation, type RunningProxy } from "../../../../support/members/running-proxy.ts";
+import { sampleLines } from "#/operator/types/metrics-text.ts";
+import { Client } from "#/server/client/client.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { startProxy, type Implementation, type RunningProxy } from "#/test/support/members/running-proxy.ts";
 
 /** The implementations of the member and of the two proxies in front of it. */
 export type Implementations = readonly [server: Implementation, first: Implementation, second: Implementation];

@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { ACCESS_CHECK_MS } from "../../../../../server/api/proxy/leasing/leasing-session.ts";
-import type { Client } from "../../../../../server/client/client.ts";
-import { CompareSchema, type TxnResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { forAll } from "../../../../support/harness/lifetime.ts";
-import { bytes, text } from "../../../../support/storage/test-machine.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { ACCESS_CHECK_MS } from "#/server/api/proxy/leasing/leasing-session.ts";
+import type { Client } from "#/server/client/client.ts";
+import { CompareSchema, type TxnResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { forAll } from "#/test/support/harness/lifetime.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { comparable } from "./comparable.ts";
 import {
   countMemberRequests,
@@ -15,7 +15,7 @@ import {
   read,
   type Implementations,
 } from "./leasing-fixture.ts";
-import type { RunningProxy } from "../../../../support/members/running-proxy.ts";
+import type { RunningProxy } from "#/test/support/members/running-proxy.ts";
 
 /**
  * The number of reads that must be served from the cache. A leasing proxy caches the keys that it owns, and records its

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { TcpProxy, type ProxiedConnection } from "../../../../support/network/tcp-proxy.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd } from "../../../../support/members/start-members.ts";
-import { startProxy } from "../../../../support/members/running-proxy.ts";
+import { Client } from "#/server/client/client.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { TcpProxy, type ProxiedConnection } from "#/test/support/network/tcp-proxy.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd } from "#/test/support/members/start-members.ts";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
 import { openWatchStream } from "./watch-stream.ts";
 
 test("the proxy's watches, lease renewals and calls survive lost connections to the cluster, and no event is lost or duplicated", async () => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { runToExit } from "../../../../support/members/running-proxy.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { runToExit } from "#/test/support/members/running-proxy.ts";
 
 const GATEWAY = ["gateway", "start"] as const;
 const PROXY = ["grpc-proxy", "start"] as const;

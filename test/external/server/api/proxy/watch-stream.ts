@@ -1,7 +1,7 @@
 import { onTestFinished } from "vitest";
-import type { Client } from "../../../../../server/client/client.ts";
-import type { WatchResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import type { Client } from "#/server/client/client.ts";
+import type { WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { comparable } from "./comparable.ts";
 
 type Request = Parameters<ReturnType<Client["watch"]["watch"]>["send"]>[0];

@@ -2,14 +2,14 @@ import { connect, constants } from "node:http2";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { KV, Lease, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { NEWER_ETCD } from "../../../../../tools/programs/etcd-binaries.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { run } from "../../../../support/members/etcd-binaries.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { metricFamilies } from "../../../../support/metrics/metric-families.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { KV, Lease, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { NEWER_ETCD } from "#/tools/programs/etcd-binaries.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { run } from "#/test/support/members/etcd-binaries.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { metricFamilies } from "#/test/support/metrics/metric-families.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 const GRPC_HEADERS = { ":method": "POST", "content-type": "application/grpc", te: "trailers" };
 

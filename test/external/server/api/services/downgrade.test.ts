@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { RpcError } from "../../../../../server/lib/rpc/status.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { RpcError } from "#/server/lib/rpc/status.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 
 const [VALIDATE, ENABLE, CANCEL] = [0, 1, 2];
 

@@ -1,10 +1,10 @@
 import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 const REQUIRE_LEADER = { metadata: { hasleader: "true" } };
 

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { RpcError } from "../../../../../server/lib/rpc/status.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { RpcError } from "#/server/lib/rpc/status.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 import { comparable } from "../proxy/comparable.ts";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Membership } from "../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const FLAGS = ["--quota-backend-bytes=1000000", "--bcrypt-cost=4"];
 const VALUE = "x".repeat(100_000);

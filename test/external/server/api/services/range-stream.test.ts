@@ -1,12 +1,12 @@
 import type { MessageInitShape } from "@bufbuild/protobuf";
 import type { ServiceError } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { Auth, KV, type RangeResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { Auth, KV, type RangeResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 type Request = MessageInitShape<typeof KV.method.rangeStream.input>;
 

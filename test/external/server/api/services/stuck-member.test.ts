@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { damagedCluster, swapAndForget } from "../../../../support/members/damaged-cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { damagedCluster, swapAndForget } from "#/test/support/members/damaged-cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 test("an etcd leader ignores a request for a snapshot, and sends one after the member has been down", async (context) => {
   const options = { damagedKeys: [0], third: serverBinary("etcd") };

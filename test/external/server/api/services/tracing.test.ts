@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { SpanCollector, type CollectedSpan } from "../../../../support/metrics/span-collector.ts";
+import { Client } from "#/server/client/client.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { SpanCollector, type CollectedSpan } from "#/test/support/metrics/span-collector.ts";
 
 const TRACE_ID = "0af7651916cd43dd8448eb211c80319c";
 const PARENT_SPAN_ID = "b7ad6b7169203331";

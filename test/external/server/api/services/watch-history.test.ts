@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 
 /** Starts a watch at a past revision and returns the header revision and the event revisions of its first responses. */
 async function firstResponses(endpoint: string): Promise<readonly unknown[]> {

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
-import { etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
+import { etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
 
 /**
  * The result of an etcdutl run. Timestamps and source locations are omitted, because they always differ between etcd's

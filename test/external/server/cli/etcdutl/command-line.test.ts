@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ETCD } from "../../../../../tools/programs/etcd-binaries.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { ETCD } from "#/tools/programs/etcd-binaries.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 test.each([

@@ -2,9 +2,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /** Each server with its own etcdutl. */

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { Client } from "#/server/client/client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { runKvorumTool, runEtcdTool } from "./both-tools.ts";
 
 /**

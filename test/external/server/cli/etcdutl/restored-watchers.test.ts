@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { Client } from "#/server/client/client.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const [PEER_PORT = 0] = await freePorts(1);
 const PEER_URL = `http://127.0.0.1:${String(PEER_PORT)}`;

@@ -1,10 +1,10 @@
-import { ConfChangeType } from "../../../../../server/lib/proto/raft-message.ts";
-import type { ConfChangeSingle } from "../../../../../server/lib/proto/raft-message.ts";
-import { simpleChange, enterJoint, leaveJoint } from "../../../../../server/consensus/raft/conf-changer.ts";
-import type { ChangeResult, Members, NewMemberOptions } from "../../../../../server/consensus/raft/conf-changer.ts";
-import { emptyConfiguration } from "../../../../../server/consensus/raft/configuration.ts";
-import { progressStatus } from "../../../../../server/consensus/raft/status.ts";
-import { type Directive, argumentValues } from "../../../../support/harness/data-driven.ts";
+import { ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import type { ConfChangeSingle } from "#/server/lib/proto/raft-message.ts";
+import { simpleChange, enterJoint, leaveJoint } from "#/server/consensus/raft/conf-changer.ts";
+import type { ChangeResult, Members, NewMemberOptions } from "#/server/consensus/raft/conf-changer.ts";
+import { emptyConfiguration } from "#/server/consensus/raft/configuration.ts";
+import { progressStatus } from "#/server/consensus/raft/status.ts";
+import { type Directive, argumentValues } from "#/test/support/harness/data-driven.ts";
 import { describeConfiguration, describeProgress } from "./describe-configuration.ts";
 
 const changeTypes: Readonly<Record<string, ConfChangeType>> = {

@@ -1,7 +1,7 @@
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import type { Configuration } from "../../../../../server/consensus/raft/configuration.ts";
-import type { ProgressStatus } from "../../../../../server/consensus/raft/status.ts";
-import { sortedIds } from "../../../../../server/consensus/raft/sorted-ids.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import type { Configuration } from "#/server/consensus/raft/configuration.ts";
+import type { ProgressStatus } from "#/server/consensus/raft/status.ts";
+import { sortedIds } from "#/server/consensus/raft/sorted-ids.ts";
 
 /** Formats a set of member IDs as in the test vectors of etcd's Raft library. */
 export function describeIds(ids: Iterable<NodeId>): string {

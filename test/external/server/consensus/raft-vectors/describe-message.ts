@@ -1,10 +1,10 @@
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import type { ConfState, Entry, Message, Snapshot } from "../../../../../server/lib/proto/raft-message.ts";
-import { asConfChangeV2, confChangeOfEntry } from "../../../../../server/consensus/raft/conf-change.ts";
-import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "../../../../../server/consensus/raft/local-target.ts";
-import type { Ready } from "../../../../../server/consensus/raft/ready.ts";
-import type { Role } from "../../../../../server/consensus/raft/status.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import type { ConfState, Entry, Message, Snapshot } from "#/server/lib/proto/raft-message.ts";
+import { asConfChangeV2, confChangeOfEntry } from "#/server/consensus/raft/conf-change.ts";
+import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "#/server/consensus/raft/local-target.ts";
+import type { Ready } from "#/server/consensus/raft/ready.ts";
+import type { Role } from "#/server/consensus/raft/status.ts";
 import { describeConfChanges } from "./conf-change-script.ts";
 
 const roleNames: Readonly<Record<Role, string>> = {

@@ -1,7 +1,7 @@
-import { ConfChangeTransition } from "../../../../../server/lib/proto/raft-message.ts";
-import type { Snapshot } from "../../../../../server/lib/proto/raft-message.ts";
-import type { RaftConfig } from "../../../../../server/consensus/raft/raft-config.ts";
-import { type Directive, argumentValues } from "../../../../support/harness/data-driven.ts";
+import { ConfChangeTransition } from "#/server/lib/proto/raft-message.ts";
+import type { Snapshot } from "#/server/lib/proto/raft-message.ts";
+import type { RaftConfig } from "#/server/consensus/raft/raft-config.ts";
+import { type Directive, argumentValues } from "#/test/support/harness/data-driven.ts";
 import { parseConfChanges } from "./conf-change-script.ts";
 import type { Interaction } from "./interaction.ts";
 

@@ -1,11 +1,11 @@
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import type { Index, NodeId } from "../../../../../server/lib/base/ids.ts";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import type { ConfState, Entry, HardState, Message, Snapshot } from "../../../../../server/lib/proto/raft-message.ts";
-import { asConfChangeV2, confChangeOfEntry } from "../../../../../server/consensus/raft/conf-change.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import type { RaftConfig } from "../../../../../server/consensus/raft/raft-config.ts";
-import { RawNode } from "../../../../../server/consensus/raft/raw-node.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import type { Index, NodeId } from "#/server/lib/base/ids.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import type { ConfState, Entry, HardState, Message, Snapshot } from "#/server/lib/proto/raft-message.ts";
+import { asConfChangeV2, confChangeOfEntry } from "#/server/consensus/raft/conf-change.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import type { RaftConfig } from "#/server/consensus/raft/raft-config.ts";
+import { RawNode } from "#/server/consensus/raft/raw-node.ts";
 
 /** A random source that returns a preset value, so that a script can set the election timeout. */
 export class ScriptedRandom implements Random {

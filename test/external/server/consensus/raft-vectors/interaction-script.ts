@@ -1,5 +1,5 @@
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { type Directive, argumentValues } from "../../../../support/harness/data-driven.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { type Directive, argumentValues } from "#/test/support/harness/data-driven.ts";
 import { Interaction } from "./interaction.ts";
 import { addNodes, proposeConfChange } from "./interaction-arguments.ts";
 

@@ -1,10 +1,10 @@
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import type { Message, Snapshot } from "../../../../../server/lib/proto/raft-message.ts";
-import { isLocalTarget } from "../../../../../server/consensus/raft/local-target.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import type { RaftConfig } from "../../../../../server/consensus/raft/raft-config.ts";
-import type { StepResult } from "../../../../../server/consensus/raft/raw-node.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import type { Message, Snapshot } from "#/server/lib/proto/raft-message.ts";
+import { isLocalTarget } from "#/server/consensus/raft/local-target.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import type { RaftConfig } from "#/server/consensus/raft/raft-config.ts";
+import type { StepResult } from "#/server/consensus/raft/raw-node.ts";
 import { describeProgress } from "./describe-configuration.ts";
 import { describeEntries, describeMessage, describeReady, describeRole } from "./describe-message.ts";
 import { InteractionMember } from "./interaction-member.ts";

@@ -1,13 +1,9 @@
-import type { Index, NodeId } from "../../../../../server/lib/base/ids.ts";
-import {
-  jointCommittedIndex,
-  jointVoteResult,
-  jointVoters,
-} from "../../../../../server/consensus/raft/quorum-joint.ts";
-import { majorityCommittedIndex, majorityVoteResult } from "../../../../../server/consensus/raft/quorum-majority.ts";
-import type { VoteResult } from "../../../../../server/consensus/raft/quorum-majority.ts";
-import { sortedIds } from "../../../../../server/consensus/raft/sorted-ids.ts";
-import { type Directive, argumentValues } from "../../../../support/harness/data-driven.ts";
+import type { Index, NodeId } from "#/server/lib/base/ids.ts";
+import { jointCommittedIndex, jointVoteResult, jointVoters } from "#/server/consensus/raft/quorum-joint.ts";
+import { majorityCommittedIndex, majorityVoteResult } from "#/server/consensus/raft/quorum-majority.ts";
+import type { VoteResult } from "#/server/consensus/raft/quorum-majority.ts";
+import { sortedIds } from "#/server/consensus/raft/sorted-ids.ts";
+import { type Directive, argumentValues } from "#/test/support/harness/data-driven.ts";
 
 const voteNames: Readonly<Record<VoteResult, string>> = { pending: "VotePending", lost: "VoteLost", won: "VoteWon" };
 

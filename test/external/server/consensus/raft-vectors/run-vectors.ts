@@ -1,11 +1,11 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { goModuleSource } from "../../../../../tools/programs/go-binaries.ts";
-import { type Directive, parseDataDriven } from "../../../../support/harness/data-driven.ts";
+import { goModuleSource } from "#/tools/programs/go-binaries.ts";
+import { type Directive, parseDataDriven } from "#/test/support/harness/data-driven.ts";
 import { confChangeScript } from "./conf-change-script.ts";
 import { interactionScript } from "./interaction-script.ts";
 import { quorumScript } from "./quorum-script.ts";
-import { PINS } from "../../../../../tools/pins.ts";
+import { PINS } from "#/tools/pins.ts";
 
 /**
  * Runs one directive (a command in a test vector file) and returns its output. It keeps state between the directives of

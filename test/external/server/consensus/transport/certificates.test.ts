@@ -4,19 +4,19 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { clientTls, type TlsConnect } from "../../../../../server/security/tls/tls-files.ts";
+import { clientTls, type TlsConnect } from "#/server/security/tls/tls-files.ts";
 import {
   CERTIFICATE_CASES,
   privateKeyPem,
   type CertificateCase,
   type CertificateWithKey,
-} from "../../../../support/tls/certificate-cases.ts";
-import { TestCA, type CertificateFiles } from "../../../../support/tls/certificates.ts";
-import { etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { startEtcd } from "../../../../support/members/start-members.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { listenTls } from "../../../../support/tls/tls-port.ts";
+} from "#/test/support/tls/certificate-cases.ts";
+import { TestCA, type CertificateFiles } from "#/test/support/tls/certificates.ts";
+import { etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { startEtcd } from "#/test/support/members/start-members.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { listenTls } from "#/test/support/tls/tls-port.ts";
 
 interface CertificateFixture {
   /** A bundle of the trusted CAs of all test cases, plus the CA that signed the `server` certificate. */

@@ -1,10 +1,10 @@
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import { Auth } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { Auth } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 test("a Kvorum member stays consistent with an etcd 3.6 member that has written non-UTF-8 user names to the Raft log", async () => {
   const flags = ["--strict-reconfig-check=false", "--bcrypt-cost=4"];

@@ -1,25 +1,19 @@
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { ensureSelfSignedCertificate } from "../../../../../server/security/x509/self-signed.ts";
-import { clientTls } from "../../../../../server/security/tls/tls-files.ts";
-import { ETCD } from "../../../../../tools/programs/etcd-binaries.ts";
-import { serverOptions } from "../../../../support/tls/tls-port.ts";
-import { memberId } from "../../../../../server/member/data-dir/bootstrap/member-id.ts";
-import { decodeConfChange } from "../../../../../server/lib/proto/raft-codec-confchange.ts";
-import {
-  ConfChangeType,
-  EntryType,
-  MessageType,
-  type Entry,
-  type Message,
-} from "../../../../../server/lib/proto/raft-message.ts";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { entryOfConfChange, leaveJointChange } from "../../../../../server/consensus/raft/conf-change.ts";
-import { PeerClient, type PeerTls } from "../../../../../server/consensus/transport/peer-client.ts";
-import { peerCalls } from "../../../../../server/consensus/transport/peer-calls.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { ensureSelfSignedCertificate } from "#/server/security/x509/self-signed.ts";
+import { clientTls } from "#/server/security/tls/tls-files.ts";
+import { ETCD } from "#/tools/programs/etcd-binaries.ts";
+import { serverOptions } from "#/test/support/tls/tls-port.ts";
+import { memberId } from "#/server/member/data-dir/bootstrap/member-id.ts";
+import { decodeConfChange } from "#/server/lib/proto/raft-codec-confchange.ts";
+import { ConfChangeType, EntryType, MessageType, type Entry, type Message } from "#/server/lib/proto/raft-message.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { entryOfConfChange, leaveJointChange } from "#/server/consensus/raft/conf-change.ts";
+import { PeerClient, type PeerTls } from "#/server/consensus/transport/peer-client.ts";
+import { peerCalls } from "#/server/consensus/transport/peer-calls.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 import {
   message,
   N1,
@@ -27,9 +21,9 @@ import {
   silentLogger,
   TestMember,
   type TestMemberOptions,
-} from "../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd } from "../../../../support/members/start-members.ts";
+} from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd } from "#/test/support/members/start-members.ts";
 
 /** A timeout that is long enough for any call, even on a slow machine. */
 const CALL_TIMEOUT_MS = 30_000;

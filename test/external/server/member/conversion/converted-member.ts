@@ -1,11 +1,11 @@
 import { expect } from "vitest";
-import { etcd37, etcdWithV2 } from "../../../../../tools/programs/etcd-binaries.ts";
-import { EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { storedState, type StoredState } from "../../../../support/clients/stored-state.ts";
-import { etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
+import { etcd37, etcdWithV2 } from "#/tools/programs/etcd-binaries.ts";
+import { EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { storedState, type StoredState } from "#/test/support/clients/stored-state.ts";
+import { etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 
 /** The command of Kvorum without --compatibility. */
 export const KVORUM: readonly string[] = serverBinary("source-3.7").command;

@@ -2,11 +2,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { Auth, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { storedState, type StoredState } from "../../../../support/clients/stored-state.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { Auth, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { storedState, type StoredState } from "#/test/support/clients/stored-state.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import {
   convertBack,
   copyOf,
@@ -15,7 +15,7 @@ import {
   startAt,
   withFault,
   type MemberSite,
-} from "../../../../support/members/member-site.ts";
+} from "#/test/support/members/member-site.ts";
 
 const FLAGS = ["--heartbeat-interval=10", "--election-timeout=100", "--snapshot-count=20"];
 const FAULT_MESSAGE = "the fault has struck";

@@ -1,13 +1,13 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import type { StoredState } from "../../../../support/clients/stored-state.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import type { StoredState } from "#/test/support/clients/stored-state.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import {
   checkDataDir,
   convertBack,
@@ -16,7 +16,7 @@ import {
   memberSites,
   startAt,
   type MemberSite,
-} from "../../../../support/members/member-site.ts";
+} from "#/test/support/members/member-site.ts";
 import { mixedWrites } from "./mixed-writes.ts";
 
 const SNAPSHOT_COUNT = 200;

@@ -1,12 +1,12 @@
 import { execFileSync } from "node:child_process";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { filledKey } from "../../../../support/clients/fill-keys.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { MemoryCgroup } from "../../../../support/processes/memory-cgroup.ts";
-import { convertBack, memberSites, startAt } from "../../../../support/members/member-site.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { filledKey } from "#/test/support/clients/fill-keys.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { MemoryCgroup } from "#/test/support/processes/memory-cgroup.ts";
+import { convertBack, memberSites, startAt } from "#/test/support/members/member-site.ts";
 
 const VALUE_BYTES = 6000;
 const KEYS = 333_400;

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import { Auth, Cluster, KV, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, type EtcdClient } from "../../../../support/clients/etcd-client.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { Auth, Cluster, KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, type EtcdClient } from "#/test/support/clients/etcd-client.ts";
 
 const WRITERS = 6;
 const KEYS = 300;

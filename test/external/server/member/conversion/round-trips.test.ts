@@ -2,15 +2,15 @@ import { spawnSync } from "node:child_process";
 import { chownSync, cpSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { etcdutl37 } from "../../../../../tools/programs/etcd-binaries.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { ANY_PORTS } from "../../../../support/members/refused-start.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startEtcd, startServer, startCluster } from "../../../../support/members/start-members.ts";
-import { serviceManager } from "../../../../support/processes/service-manager.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { etcdutl37 } from "#/tools/programs/etcd-binaries.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { ANY_PORTS } from "#/test/support/members/refused-start.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startEtcd, startServer, startCluster } from "#/test/support/members/start-members.ts";
+import { serviceManager } from "#/test/support/processes/service-manager.ts";
 import { convertBack, etcdOf, KVORUM, stateOf, versionsOf, writeSample } from "./converted-member.ts";
 
 test.each([

@@ -2,15 +2,15 @@ import { cpSync, rmSync } from "node:fs";
 import { copyFile, mkdir, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import { Cluster as ClusterService, KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { SteadyWriter } from "../../../../support/clients/steady-writer.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { agreedLeader } from "../../../../support/members/leadership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { Cluster as ClusterService, KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { SteadyWriter } from "#/test/support/clients/steady-writer.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const ROUNDS = 8;
 /** The longest pause before a file is copied. It stands for the time that a large file takes. */

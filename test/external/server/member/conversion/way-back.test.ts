@@ -1,12 +1,12 @@
 import { mkdirSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { startEtcd, startServer } from "../../../../support/members/start-members.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { startEtcd, startServer } from "#/test/support/members/start-members.ts";
 import { convertBack, etcdOf, KVORUM, versionsOf, writeSample } from "./converted-member.ts";
 
 const KVORUM_36 = [...KVORUM, "--compatibility=3.6"];

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { run, etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startKvorum, createCluster, startCluster } from "../../../../support/members/start-members.ts";
+import { run, etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startKvorum, createCluster, startCluster } from "#/test/support/members/start-members.ts";
 
 test("--force-new-cluster turns one of three members into a single-member cluster that keeps all data, also after a restart", async () => {
   // Without this flag, a new cluster rejects member additions for its first few seconds.

@@ -3,16 +3,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { status } from "@grpc/grpc-js";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { Membership } from "../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { KV, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { ResourceWatcher } from "../../api/control-plane/resource-watcher.ts";
-import { prepareRun, type Run } from "../../api/control-plane/run.ts";
-import { makeStoreCertificate, startControlPlane, STORE_FLAGS } from "../../api/control-plane/start-control-plane.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { ResourceWatcher } from "#/test/external/server/api/control-plane/resource-watcher.ts";
+import { prepareRun, type Run } from "#/test/external/server/api/control-plane/run.ts";
+import {
+  makeStoreCertificate,
+  startControlPlane,
+  STORE_FLAGS,
+} from "#/test/external/server/api/control-plane/start-control-plane.ts";
 import {
   verifyCompaction,
   verifyDeploymentSizes,
@@ -20,8 +24,8 @@ import {
   verifyNoObjectLost,
   verifyNoRestart,
   verifyWatchesAgree,
-} from "../../api/control-plane/verify-run.ts";
-import { WATCHED_RESOURCES } from "../../api/control-plane/watched-resources.ts";
+} from "#/test/external/server/api/control-plane/verify-run.ts";
+import { WATCHED_RESOURCES } from "#/test/external/server/api/control-plane/watched-resources.ts";
 import { writeEvents } from "./event-writer.ts";
 import { SwappedCluster, type TrialOptions } from "./swapped-cluster.ts";
 

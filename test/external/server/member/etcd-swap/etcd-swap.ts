@@ -1,7 +1,7 @@
 import { Option } from "commander";
-import { keepOption, seedOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { keepOption, seedOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import { swapUnderControlPlane } from "./control-plane-trial.ts";
 import { replaceAtSameUrl, returnAfterReplacement, returnIntoJointChange } from "./missed-change-trials.ts";
 

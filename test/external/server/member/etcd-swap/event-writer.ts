@@ -1,4 +1,4 @@
-import { KubeFailure, type KubeApi } from "../../api/control-plane/kube-api.ts";
+import { KubeFailure, type KubeApi } from "#/test/external/server/api/control-plane/kube-api.ts";
 
 const EVERY_MS = 500;
 

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { status } from "@grpc/grpc-js";
-import { Membership } from "../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { Cluster as ClusterService } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { makeLeader } from "../../../../support/members/leadership.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { makeLeader } from "#/test/support/members/leadership.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { SwappedCluster, type TrialOptions } from "./swapped-cluster.ts";
 
 /** The words of the leader's log line that name the remedy. */

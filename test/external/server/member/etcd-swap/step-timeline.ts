@@ -1,4 +1,4 @@
-import type { FailedWrite } from "../../api/control-plane/object-churn.ts";
+import type { FailedWrite } from "#/test/external/server/api/control-plane/object-churn.ts";
 
 /** Records when each step of a trial begins, to say what was in progress when a call failed. */
 export class StepTimeline {

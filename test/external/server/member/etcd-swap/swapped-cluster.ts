@@ -1,12 +1,12 @@
 import { execFile } from "node:child_process";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { Cluster as ClusterService } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember, type ClusterOptions } from "../../../../support/members/cluster.ts";
-import { serverBinary, type ServerBinary } from "../../../../support/members/server-binary.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster, type ClusterMember, type ClusterOptions } from "#/test/support/members/cluster.ts";
+import { serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { StepTimeline } from "./step-timeline.ts";
 
 /** The settings of one trial. */

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { expectRefusedBesideStandby } from "../../../../support/members/refused-beside-standby.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { expectRefusedBesideStandby } from "#/test/support/members/refused-beside-standby.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 // Without this flag, a new cluster rejects member additions for its first few seconds.
 const flags = ["--strict-reconfig-check=false"];

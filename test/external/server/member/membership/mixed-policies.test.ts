@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, details } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { hashAgreement } from "../../../../support/clients/hash-agreement.ts";
-import { metricByLabel, PolicyVolume } from "../../../../support/kubernetes/policy-volume.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, details } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import { metricByLabel, PolicyVolume } from "#/test/support/kubernetes/policy-volume.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { TEST_SEED } from "#/test/support/harness/test-seed.ts";
 
 test("members with different policies and an etcd member keep equal hashes", async () => {
   const binary = serverBinary("source");

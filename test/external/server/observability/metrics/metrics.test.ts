@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { metricFamilies, type MetricFamily } from "../../../../support/metrics/metric-families.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Client } from "#/server/client/client.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { metricFamilies, type MetricFamily } from "#/test/support/metrics/metric-families.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { ONLY_AFTER_FAILURES, isListed, KVORUM_ONLY } from "./deliberate-differences.ts";
 
 type Families = ReadonlyMap<string, MetricFamily>;

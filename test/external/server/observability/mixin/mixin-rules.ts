@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expressionsIn } from "../../../../support/metrics/prometheus.ts";
+import { expressionsIn } from "#/test/support/metrics/prometheus.ts";
 
 /** The job under which members are scraped. The mixin matches every job with "etcd" in its name. */
 export const JOB = "etcd";

@@ -2,17 +2,17 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { goModuleSource } from "../../../../../tools/programs/go-binaries.ts";
-import { mixinBinaries } from "../../../../../tools/programs/mixin-binaries.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { Prometheus, promtoolError, selectorsOf } from "../../../../support/metrics/prometheus.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { goModuleSource } from "#/tools/programs/go-binaries.ts";
+import { mixinBinaries } from "#/tools/programs/mixin-binaries.ts";
+import { Client } from "#/server/client/client.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { Prometheus, promtoolError, selectorsOf } from "#/test/support/metrics/prometheus.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { JOB, Mixin } from "./mixin-rules.ts";
-import { PINS } from "../../../../../tools/pins.ts";
+import { PINS } from "#/tools/pins.ts";
 
 const values = suiteCommand(
   "mixin",

@@ -3,25 +3,25 @@ import { readFileSync } from "node:fs";
 import { connect, type Settings } from "node:http2";
 import { Client as GrpcClient, credentials, type ServiceError } from "@grpc/grpc-js";
 import { expect, onTestFinished, test } from "vitest";
-import type { Compatibility } from "../../../../../server/lib/base/compatibility.ts";
-import { Client } from "../../../../../server/client/client.ts";
+import type { Compatibility } from "#/server/lib/base/compatibility.ts";
+import { Client } from "#/server/client/client.ts";
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
   DowngradeRequest_DowngradeAction as Action,
   Maintenance,
   RangeRequest_SortTarget,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { comparableResponse } from "../../../../support/clients/comparable-responses.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import type { FlagRow, LogRow, SpanRow } from "../../../../support/members/flag-row.ts";
-import { hashAgreement } from "../../../../support/clients/hash-agreement.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startServer, startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { comparableResponse } from "#/test/support/clients/comparable-responses.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import type { FlagRow, LogRow, SpanRow } from "#/test/support/members/flag-row.ts";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startServer, startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const key = bytes("k");
 const keysOnly = { key, keysOnly: true };

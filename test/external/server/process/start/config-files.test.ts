@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startProcess } from "../../../../support/processes/start-process.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startProcess } from "#/test/support/processes/start-process.ts";
 
 /** A config file full of constructs that a YAML 1.2 parser or a strict parser would interpret differently. */
 const CONFIG_TEXT = `---

@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../../../support/members/discovery-member.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "#/test/support/members/discovery-member.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const TOKEN = "8A591FAB";
 

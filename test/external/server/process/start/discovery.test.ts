@@ -1,13 +1,13 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { run, etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startEtcd, startKvorum, createCluster, startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startProcess } from "../../../../support/processes/start-process.ts";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { run, etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startEtcd, startKvorum, createCluster, startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startProcess } from "#/test/support/processes/start-process.ts";
 
 const TOKEN = "8A591FAB";
 

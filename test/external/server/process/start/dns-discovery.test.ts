@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { startAll, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { NameServer } from "../../../../support/network/name-server.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../../../support/members/discovery-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { startAll, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { NameServer } from "#/test/support/network/name-server.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "#/test/support/members/discovery-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const DOMAIN = "kvorum.test";
 const SRV_FLAGS = [`--discovery-srv=${DOMAIN}`];

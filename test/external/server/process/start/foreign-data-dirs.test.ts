@@ -2,15 +2,15 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { etcd37, etcdWithV2 } from "../../../../../tools/programs/etcd-binaries.ts";
-import { etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { ANY_PORTS, folderContents, runUntilExit } from "../../../../support/members/refused-start.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { toOlderFormat } from "../../../../support/storage/older-format.ts";
+import { etcd37, etcdWithV2 } from "#/tools/programs/etcd-binaries.ts";
+import { etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "#/test/support/members/refused-start.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { toOlderFormat } from "#/test/support/storage/older-format.ts";
 
 const GET_KEY_ARGS = ["get", "key", "--print-value-only"];
 

@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createServer } from "../../../../support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createServer } from "#/test/support/members/start-members.ts";
 
 test.each([
   ["file://FOLDER/a%20b.log", [], "a b.log"],

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { Auth, Compare_CompareTarget, KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import type { LogRow } from "../../../../support/members/flag-row.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { Auth, Compare_CompareTarget, KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { LogRow } from "#/test/support/members/flag-row.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 type LogLine = Readonly<Record<string, unknown>>;
 

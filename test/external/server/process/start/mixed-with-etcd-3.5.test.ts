@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { etcdWithV2 } from "../../../../../tools/programs/etcd-binaries.ts";
-import { startAll, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { createDiscoveryMember } from "../../../../support/members/discovery-member.ts";
+import { etcdWithV2 } from "#/tools/programs/etcd-binaries.ts";
+import { startAll, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { createDiscoveryMember } from "#/test/support/members/discovery-member.ts";
 
 const POLL_OPTIONS = { timeout: 30_000 };
 

@@ -3,11 +3,11 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } f
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { etcdBinary } from "../../../../support/members/etcd-binaries.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { ANY_PORTS, folderContents, runUntilExit } from "../../../../support/members/refused-start.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { etcdBinary } from "#/test/support/members/etcd-binaries.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "#/test/support/members/refused-start.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /**
  * Returns a folder's contents without LevelDB's own files, because LevelDB rewrites those whenever it opens the store.

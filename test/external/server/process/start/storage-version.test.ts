@@ -1,15 +1,15 @@
 import { readFileSync } from "node:fs";
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { encodeMessage } from "../../../../../server/lib/proto/raft-codec.ts";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { raftHeaders } from "../../../../../server/consensus/transport/network-identity.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { message } from "../../../../support/network/peer-member.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
-import { runKvorumTool, runEtcdTool } from "../../cli/etcdutl/both-tools.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { encodeMessage } from "#/server/lib/proto/raft-codec.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { raftHeaders } from "#/server/consensus/transport/network-identity.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { message } from "#/test/support/network/peer-member.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
+import { runKvorumTool, runEtcdTool } from "#/test/external/server/cli/etcdutl/both-tools.ts";
 
 /** An ID that belongs to no member of the cluster. A member accepts Raft messages from it anyway. */
 const NON_MEMBER_ID = 0x4242n;

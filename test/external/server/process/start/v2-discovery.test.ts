@@ -4,11 +4,11 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from "n
 import { createServer as createTlsServer, type Server as TlsServer } from "node:https";
 import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { startAll } from "../../../../support/members/cluster.ts";
-import { createDiscoveryMember, type DiscoveryMemberOptions } from "../../../../support/members/discovery-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { V2Registry } from "../../../../support/members/v2-registry.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { startAll } from "#/test/support/members/cluster.ts";
+import { createDiscoveryMember, type DiscoveryMemberOptions } from "#/test/support/members/discovery-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { V2Registry } from "#/test/support/members/v2-registry.ts";
 
 const SERVERS = ["source", "etcd"] as const;
 /** A member's ID, and therefore its registry key, is derived from this URL. */

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { startMember, under, type Member } from "../../../../integration/server/api/services/access-fixture.ts";
-import { EtcdctlWatch } from "../../../../support/clients/etcdctl-watch.ts";
-import { TOKEN_KINDS } from "../../../../support/members/authentication.ts";
-import { startProxy } from "../../../../support/members/running-proxy.ts";
+import { startMember, under, type Member } from "#/test/integration/server/api/services/access-fixture.ts";
+import { EtcdctlWatch } from "#/test/support/clients/etcdctl-watch.ts";
+import { TOKEN_KINDS } from "#/test/support/members/authentication.ts";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
 
 const WATCHES = ["a/ --prefix --rev=1", "b/ --prefix --rev=1"];
 const stateOf = ({ keys, cancellations }: EtcdctlWatch) => [...keys.toSorted(), ...cancellations];

@@ -1,21 +1,21 @@
 import { describe, expect, test } from "vitest";
-import { Cluster as Members } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { ensureReleaseBuilt, BUILD_TIMEOUT_MS, releaseFolder } from "../../../../integration/promises/built-release.ts";
-import { LAST_RELEASE } from "../../../../integration/promises/releases.ts";
-import { details } from "../../../../support/clients/etcd-client.ts";
-import { EtcdctlWatch } from "../../../../support/clients/etcdctl-watch.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { Cluster as Members } from "#/server/lib/proto/gen/rpc_pb.js";
+import { ensureReleaseBuilt, BUILD_TIMEOUT_MS, releaseFolder } from "#/test/integration/promises/built-release.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
+import { details } from "#/test/support/clients/etcd-client.ts";
+import { EtcdctlWatch } from "#/test/support/clients/etcdctl-watch.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import {
   enableAuthentication,
   refusedTokens,
   TOKEN_KINDS,
   tokenFlags,
   type TokenKind,
-} from "../../../../support/members/authentication.ts";
-import type { Cluster } from "../../../../support/members/cluster.ts";
-import { makeLeader } from "../../../../support/members/leadership.ts";
-import { serverBinary, type ServerBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+} from "#/test/support/members/authentication.ts";
+import type { Cluster } from "#/test/support/members/cluster.ts";
+import { makeLeader } from "#/test/support/members/leadership.ts";
+import { serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 /** A login races with the other members' logs, so one success proves little. */
 const LOGINS = 50;

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import type { CallOptions } from "../../../../../server/client/calls.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { Permission_Type as Type } from "../../../../../server/lib/proto/gen/auth_pb.js";
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { comparableResponse } from "../../../../support/clients/comparable-responses.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import type { CallOptions } from "#/server/client/calls.ts";
+import { Client } from "#/server/client/client.ts";
+import { Permission_Type as Type } from "#/server/lib/proto/gen/auth_pb.js";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { comparableResponse } from "#/test/support/clients/comparable-responses.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 
 type Call = (client: Client, options: CallOptions) => Promise<unknown>;
 

@@ -2,10 +2,10 @@ import { generateKeyPairSync } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { comparableResponse } from "../../../../support/clients/comparable-responses.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startEtcd, startKvorum } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { comparableResponse } from "#/test/support/clients/comparable-responses.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startEtcd, startKvorum } from "#/test/support/members/start-members.ts";
 
 const KEYS = {
   rsa: () => generateKeyPairSync("rsa", { modulusLength: 2048 }),

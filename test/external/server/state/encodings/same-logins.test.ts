@@ -1,28 +1,25 @@
 import { join } from "node:path";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { hasRequest } from "../../../../../server/lib/proto/entry-request.ts";
-import {
-  InternalRaftRequestSchema,
-  type InternalRaftRequest,
-} from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { Auth, KV, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { readWal } from "../../../../../server/storage/wal/wal-contents.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { hashAgreement } from "../../../../support/clients/hash-agreement.ts";
-import { OpenSessions } from "../../../../support/clients/open-sessions.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { hasRequest } from "#/server/lib/proto/entry-request.ts";
+import { InternalRaftRequestSchema, type InternalRaftRequest } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { Auth, KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { readWal } from "#/server/storage/wal/wal-contents.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import { OpenSessions } from "#/test/support/clients/open-sessions.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import {
   enableAuthentication,
   logInAtEach,
   ROOT_LOGIN,
   TOKEN_KINDS,
   tokenFlags,
-} from "../../../../support/members/authentication.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+} from "#/test/support/members/authentication.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 const ALICE = { name: "alice", password: "another secret" };
 

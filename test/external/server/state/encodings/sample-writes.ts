@@ -5,8 +5,8 @@ import {
   type Message,
   type MessageInitShape,
 } from "@bufbuild/protobuf";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 import {
   Auth,
   KV,
@@ -15,8 +15,8 @@ import {
   type CompareSchema,
   type RangeRequest_SortOrder,
   type RequestOpSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 
 type Operation = MessageInitShape<typeof RequestOpSchema>;
 type Comparison = MessageInitShape<typeof CompareSchema>;

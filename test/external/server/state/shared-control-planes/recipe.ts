@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { quantityValue } from "../../../../../server/lib/base/quantity.ts";
-import { parseDuration } from "../../../../../server/process/config/values/duration.ts";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { quantityValue } from "#/server/lib/base/quantity.ts";
+import { parseDuration } from "#/server/process/config/values/duration.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 const PAGE = "docs/server/kube-apiserver.md";
 /** The byte quotas, the cluster's quota and the retention are divided by this. The rates stay, so all proportions do too. */

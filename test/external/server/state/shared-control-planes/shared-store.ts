@@ -1,13 +1,13 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
-import { etcdctlBinary } from "../../../../../tools/programs/etcd-binaries.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { metricFamilies } from "../../../../support/metrics/metric-families.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { startApiServer } from "../../api/control-plane/start-control-plane.ts";
+import { etcdctlBinary } from "#/tools/programs/etcd-binaries.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { metricFamilies } from "#/test/support/metrics/metric-families.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { startApiServer } from "#/test/external/server/api/control-plane/start-control-plane.ts";
 import type { Recipe } from "./recipe.ts";
 
 /** Starts three members with authentication, as the recipe says. `cleanUp` stops everything that is started on them. */

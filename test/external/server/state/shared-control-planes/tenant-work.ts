@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { KubeFailure, type KubeApi } from "../../api/control-plane/kube-api.ts";
+import { KubeFailure, type KubeApi } from "#/test/external/server/api/control-plane/kube-api.ts";
 
 export const CONFIG_MAPS = "/api/v1/namespaces/default/configmaps";
 const LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases";

@@ -2,15 +2,15 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client as GrpcClient, credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { Auth } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { Auth } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** The names under which Kvorum lists the single bytes 0xfe, 0xff and 0xfd, which are not valid UTF-8. */
 const [USER_FE, USER_FF, ROLE_FD] = ["\uFFFDfe", "\uFFFDff", "\uFFFDfd"];

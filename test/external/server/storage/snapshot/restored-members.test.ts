@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { initialClusterFlag, type Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { forAll } from "../../../../support/harness/lifetime.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startKvorum, createCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { initialClusterFlag, type Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { forAll } from "#/test/support/harness/lifetime.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startKvorum, createCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /**
  * The names of three snapshots of one cluster. `users` has the same revision as `first`, and one more user. `later` has

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { comparableResponse, contentsOf } from "../../../../support/clients/comparable-responses.ts";
-import { RandomOperations } from "../../../../support/clients/random-operations.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startServer } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { HAS_LONG_CASES, TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { Client } from "#/server/client/client.ts";
+import { comparableResponse, contentsOf } from "#/test/support/clients/comparable-responses.ts";
+import { RandomOperations } from "#/test/support/clients/random-operations.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startServer } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { HAS_LONG_CASES, TEST_SEED } from "#/test/support/harness/test-seed.ts";
 
 const KEY_ONLY_LEASE = /(?<="value":""),"lease":"-?\d+n"/g;
 /** The number of calls per seed. */

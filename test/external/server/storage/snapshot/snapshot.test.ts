@@ -1,15 +1,15 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { readDatabase, snapshotStatus, verifyTrailer } from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import type { RowBatches } from "../../../../../server/storage/snapshot/database-stream.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { startEtcd } from "../../../../support/members/start-members.ts";
-import { goldenPath } from "../../../../support/harness/golden.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { appendTrailer, layOutByTotals, writeDatabase } from "../../../../support/storage/write-database.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { readDatabase, snapshotStatus, verifyTrailer } from "#/server/storage/snapshot/snapshot-file.ts";
+import type { RowBatches } from "#/server/storage/snapshot/database-stream.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { startEtcd } from "#/test/support/members/start-members.ts";
+import { goldenPath } from "#/test/support/harness/golden.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "#/test/support/storage/snapshot-rows.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { appendTrailer, layOutByTotals, writeDatabase } from "#/test/support/storage/write-database.ts";
 
 /** Checks that real etcdutl and etcd accept Kvorum's snapshots, and that Kvorum reads etcd's. */
 

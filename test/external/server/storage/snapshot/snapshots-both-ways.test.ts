@@ -1,17 +1,17 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { comparableResponse, contentsOf } from "../../../../support/clients/comparable-responses.ts";
-import { etcdBinary, run } from "../../../../support/members/etcd-binaries.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { goldenPath } from "../../../../support/harness/golden.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { RandomOperations } from "../../../../support/clients/random-operations.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startEtcd, startKvorum, startServer } from "../../../../support/members/start-members.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { filesEndingWith } from "../../../../support/storage/damaged-files.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { Client } from "#/server/client/client.ts";
+import { comparableResponse, contentsOf } from "#/test/support/clients/comparable-responses.ts";
+import { etcdBinary, run } from "#/test/support/members/etcd-binaries.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { goldenPath } from "#/test/support/harness/golden.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { RandomOperations } from "#/test/support/clients/random-operations.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startEtcd, startKvorum, startServer } from "#/test/support/members/start-members.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { filesEndingWith } from "#/test/support/storage/damaged-files.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /**
  * Runs random operations, saves a snapshot with etcdctl, and returns the file and the cluster's contents at that time.

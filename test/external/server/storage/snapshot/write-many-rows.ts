@@ -1,8 +1,8 @@
 import { readFileSync, writeSync } from "node:fs";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import type { SnapshotRow } from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import { ETCD_BUCKETS, metaRows, putRow } from "../../../../support/storage/snapshot-rows.ts";
-import { appendTrailer, writeDatabase } from "../../../../support/storage/write-database.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import type { SnapshotRow } from "#/server/storage/snapshot/snapshot-file.ts";
+import { ETCD_BUCKETS, metaRows, putRow } from "#/test/support/storage/snapshot-rows.ts";
+import { appendTrailer, writeDatabase } from "#/test/support/storage/write-database.ts";
 
 /**
  * Runs in its own process and writes a snapshot with many rows. Prints the memory growth in MiB and the elapsed

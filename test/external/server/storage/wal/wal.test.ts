@@ -1,14 +1,14 @@
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { readWal } from "../../../../../server/storage/wal/wal-contents.ts";
-import { Wal } from "../../../../../server/storage/wal/wal.ts";
-import { runGo } from "../../../../../tools/programs/run-go.ts";
-import { run } from "../../../../support/members/etcd-binaries.ts";
-import { startEtcd } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { asGoContents, type GoContents, writeSampleLog } from "../../../../support/storage/wal-sample.ts";
-import { readSnapshotMarkers } from "../../../../support/storage/wal-markers.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { readWal } from "#/server/storage/wal/wal-contents.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { runGo } from "#/tools/programs/run-go.ts";
+import { run } from "#/test/support/members/etcd-binaries.ts";
+import { startEtcd } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { asGoContents, type GoContents, writeSampleLog } from "#/test/support/storage/wal-sample.ts";
+import { readSnapshotMarkers } from "#/test/support/storage/wal-markers.ts";
 
 /**
  * Tests WAL compatibility in both directions with etcd's wal package, through test/external/server/storage/wal-go, and with a

@@ -1,9 +1,9 @@
 import { connect, constants, type ClientHttp2Session } from "node:http2";
 import { fromBinary, toBinary, type DescMethod } from "@bufbuild/protobuf";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../server/lib/proto/gen/v3lock_pb.js";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
 import { mutate } from "./mutate.ts";
 import { sampleMessage } from "./sample-message.ts";
 import { inParallel, FuzzStats } from "./fuzz-stats.ts";

@@ -1,14 +1,7 @@
 import { connect } from "node:net";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import {
-  END_HEADERS,
-  END_STREAM,
-  FRAME,
-  frame,
-  callHeaders,
-  PREFACE,
-} from "../../../../support/network/http2-frames.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { END_HEADERS, END_STREAM, FRAME, frame, callHeaders, PREFACE } from "#/test/support/network/http2-frames.ts";
 import { mutate } from "./mutate.ts";
 import { inParallel, FuzzStats } from "./fuzz-stats.ts";
 

@@ -1,6 +1,6 @@
 import type { DescMethod } from "@bufbuild/protobuf";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
 import { Http1Sender } from "./fuzz-http1.ts";
 import { mutate } from "./mutate.ts";
 import { sampleJson } from "./sample-message.ts";

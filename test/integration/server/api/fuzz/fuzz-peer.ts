@@ -1,9 +1,9 @@
-import { hexId, type ClusterId, type NodeId } from "../../../../../server/lib/base/ids.ts";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import { decodeMessage, encodeMessage } from "../../../../../server/lib/proto/raft-codec.ts";
-import { EntryType, MessageType, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { raftHeaders } from "../../../../../server/consensus/transport/network-identity.ts";
+import { hexId, type ClusterId, type NodeId } from "#/server/lib/base/ids.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { decodeMessage, encodeMessage } from "#/server/lib/proto/raft-codec.ts";
+import { EntryType, MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { raftHeaders } from "#/server/consensus/transport/network-identity.ts";
 import { Http1Sender, type Http1Request } from "./fuzz-http1.ts";
 import { mutate } from "./mutate.ts";
 import { inParallel, FuzzStats } from "./fuzz-stats.ts";

@@ -1,10 +1,10 @@
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { mebibytes, processMemory } from "../../../../support/processes/process-stats.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { mebibytes, processMemory } from "#/test/support/processes/process-stats.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { fuzzGrpc } from "./fuzz-grpc.ts";
 import { fuzzHttp2 } from "./fuzz-http2.ts";
 import { fuzzJson } from "./fuzz-json.ts";

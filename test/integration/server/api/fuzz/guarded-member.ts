@@ -9,8 +9,8 @@ import {
   type DescMessage,
 } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
-import { Auth, Cluster, KV, Lease, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { Auth, Cluster, KV, Lease, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 
 const KEYS = 100;
 const PASSWORD = "root's";

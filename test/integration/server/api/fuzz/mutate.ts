@@ -1,5 +1,5 @@
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 
 /** Boundary values for lengths, counts and signs, which decoders often mishandle. */
 const BOUNDARY_VALUES = [

@@ -1,6 +1,6 @@
 import { fromJson, type DescField, type DescMessage, type JsonValue, type Message } from "@bufbuild/protobuf";
 import { ScalarType } from "@bufbuild/protobuf";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
 
 /** The maximum nesting depth of messages. */
 const MAX_DEPTH = 4;

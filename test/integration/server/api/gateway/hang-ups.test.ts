@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { openFiles } from "../../../../support/processes/open-files.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { openFiles } from "#/test/support/processes/open-files.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /**
  * Padding that is larger than all the socket buffers together. A member that does not read the padding never sees the

@@ -4,11 +4,11 @@ import { connect as connectTcp } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
 import { fromBinary } from "@bufbuild/protobuf";
-import { MessageReader } from "../../../../../server/api/grpc/message-reader.ts";
-import { Lease, LeaseKeepAliveResponseSchema, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { ClientTls } from "../../../../support/clients/etcd-client.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { type RawCall, rawCall } from "../../../../support/network/greedy-host.ts";
+import { MessageReader } from "#/server/api/grpc/message-reader.ts";
+import { Lease, LeaseKeepAliveResponseSchema, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { ClientTls } from "#/test/support/clients/etcd-client.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { type RawCall, rawCall } from "#/test/support/network/greedy-host.ts";
 
 const RETRY_MS = 5000;
 const RENEW_EVERY_MS = 10_000;

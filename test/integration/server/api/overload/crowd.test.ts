@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { seriesValue } from "../../../../../operator/types/metrics-text.ts";
-import { Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 import { Agent, clientContext, LEASE_ID } from "./agent.ts";
-import { reportedMemoryLimit, SMALL_MEMORY_MIB } from "../../../../support/processes/reported-memory-limit.ts";
+import { reportedMemoryLimit, SMALL_MEMORY_MIB } from "#/test/support/processes/reported-memory-limit.ts";
 
 const CONTROLLER_HOST = "127.0.0.2";
 const REFUSAL = "refusing new ones. To allow more, raise the memory limit";

@@ -3,19 +3,13 @@ import { connect, type ClientHttp2Session } from "node:http2";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fromBinary } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { MessageReader } from "../../../../../server/api/grpc/message-reader.ts";
-import {
-  Compare_CompareTarget,
-  KV,
-  Maintenance,
-  Watch,
-  WatchResponseSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { GreedyHost, rawCall } from "../../../../support/network/greedy-host.ts";
-import { processCpuSeconds, processMemory } from "../../../../support/processes/process-stats.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { reportedMemoryLimit } from "../../../../support/processes/reported-memory-limit.ts";
+import { MessageReader } from "#/server/api/grpc/message-reader.ts";
+import { Compare_CompareTarget, KV, Maintenance, Watch, WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { GreedyHost, rawCall } from "#/test/support/network/greedy-host.ts";
+import { processCpuSeconds, processMemory } from "#/test/support/processes/process-stats.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { reportedMemoryLimit } from "#/test/support/processes/reported-memory-limit.ts";
 import {
   DEFERRABLE_LOADS,
   NON_DEFERRABLE_LOADS,

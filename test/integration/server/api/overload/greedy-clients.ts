@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect } from "vitest";
-import { messagePrefix } from "../../../../../server/api/grpc/message-reader.ts";
-import { Auth, KV, Lease, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../server/lib/proto/gen/v3election_pb.js";
-import type { EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { rawCall, WEBSOCKET_REQUEST, type GreedyHost } from "../../../../support/network/greedy-host.ts";
-import { reportedMemoryLimit } from "../../../../support/processes/reported-memory-limit.ts";
+import { messagePrefix } from "#/server/api/grpc/message-reader.ts";
+import { Auth, KV, Lease, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import type { EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { rawCall, WEBSOCKET_REQUEST, type GreedyHost } from "#/test/support/network/greedy-host.ts";
+import { reportedMemoryLimit } from "#/test/support/processes/reported-memory-limit.ts";
 
 export const MEGABYTE = 1_000_000;
 export const KEY = Buffer.from("key");

@@ -3,10 +3,10 @@ import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test } from "vitest";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";
 
 const ADDRESS = { host: "127.0.0.1", localAddress: "127.0.0.2" };

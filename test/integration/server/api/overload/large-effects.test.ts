@@ -1,9 +1,9 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { KV, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
+import { KV, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
 import {
   describeLargeValues,
   formatOf,
@@ -13,9 +13,9 @@ import {
   largeKey,
   putLargeValues,
   rewriteLargeValues,
-} from "../../../../support/members/large-entry.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+} from "#/test/support/members/large-entry.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";
 
 const KEYS = 80;

@@ -4,17 +4,17 @@ import { connect, type ClientHttp2Session, type ClientHttp2Stream, type Incoming
 import { json } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { messagePrefix, PREFIX_BYTES } from "../../../../../server/api/grpc/message-reader.ts";
-import { KV, Lease, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { startProxy } from "../../../../support/members/running-proxy.ts";
-import { EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { GreedyHost, type RawCall, rawCall } from "../../../../support/network/greedy-host.ts";
+import { messagePrefix, PREFIX_BYTES } from "#/server/api/grpc/message-reader.ts";
+import { KV, Lease, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
+import { EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { GreedyHost, type RawCall, rawCall } from "#/test/support/network/greedy-host.ts";
 import { KEY, MEGABYTE } from "./greedy-clients.ts";
-import { reportedMemoryLimit } from "../../../../support/processes/reported-memory-limit.ts";
+import { reportedMemoryLimit } from "#/test/support/processes/reported-memory-limit.ts";
 
 /** The election timeout extends the timeout of a write, which a busy machine would otherwise reach. */
 const FLAGS = ["--max-txn-ops=2000", "--election-timeout=20000"];

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 import { SMALL_MACHINE } from "./greedy-clients.ts";
 
 const KEYS = 10_000;

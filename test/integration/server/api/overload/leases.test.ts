@@ -1,11 +1,11 @@
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Client } from "#/server/client/client.ts";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const PAUSE_MS = 4000;
 const RENEW_EVERY_MS = 300;

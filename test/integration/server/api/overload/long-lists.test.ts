@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { KV, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Connection } from "../../../../support/clients/raw-connection.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { processMemory } from "../../../../support/processes/process-stats.ts";
-import { reportedMemoryLimit, SMALL_MEMORY_MIB } from "../../../../support/processes/reported-memory-limit.ts";
+import { KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Connection } from "#/test/support/clients/raw-connection.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { processMemory } from "#/test/support/processes/process-stats.ts";
+import { reportedMemoryLimit, SMALL_MEMORY_MIB } from "#/test/support/processes/reported-memory-limit.ts";
 
 const LEASE = 1n;
 const CALLS = 400;

@@ -2,12 +2,12 @@ import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { checkFigure } from "../../../../support/harness/check-figure.ts";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { checkFigure } from "#/test/support/harness/check-figure.ts";
 
 function startPausable(electionTimeoutMs: number, extraFlags: readonly string[] = [], holdFile = ""): Promise<Cluster> {
   const [node, ...args] = serverBinary("source").command;

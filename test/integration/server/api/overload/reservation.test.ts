@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { seriesValue } from "../../../../../operator/types/metrics-text.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { reportedMemoryLimit } from "../../../../support/processes/reported-memory-limit.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { reportedMemoryLimit } from "#/test/support/processes/reported-memory-limit.ts";
 
 const MIB = 2 ** 20;
 

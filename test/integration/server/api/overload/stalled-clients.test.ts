@@ -2,16 +2,16 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { KV, Maintenance, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { callFrames, GREETING, postRequest, rawCall, type RawCall } from "../../../../support/network/greedy-host.ts";
-import { FRAME, frame } from "../../../../support/network/http2-frames.ts";
-import { processCpuSeconds, processMemory } from "../../../../support/processes/process-stats.ts";
+import { KV, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { callFrames, GREETING, postRequest, rawCall, type RawCall } from "#/test/support/network/greedy-host.ts";
+import { FRAME, frame } from "#/test/support/network/http2-frames.ts";
+import { processCpuSeconds, processMemory } from "#/test/support/processes/process-stats.ts";
 import { KEY, MEGABYTE, putLarge } from "./greedy-clients.ts";
-import { reportedMemoryLimit, smallMemoryMib } from "../../../../support/processes/reported-memory-limit.ts";
+import { reportedMemoryLimit, smallMemoryMib } from "#/test/support/processes/reported-memory-limit.ts";
 
 const MIB = 1024 * 1024;
 /** The threads' own heaps and rings, their side of thousands of connections, and the noise of garbage collection. */

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 let cluster: Cluster;
 

@@ -1,12 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { Permission_Type as PermissionType } from "../../../../../server/lib/proto/gen/auth_pb.js";
-import type { WatchResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import { Permission_Type as PermissionType } from "#/server/lib/proto/gen/auth_pb.js";
+import type { WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
 
 export const DENIED = "etcdserver: permission denied";
 export const under = (name: string) => ({ key: bytes(`${name}/`), rangeEnd: bytes(`${name}0`) });

@@ -1,11 +1,11 @@
 import { describe, expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { observeLeaders } from "../../../../../server/client/election.ts";
-import { KeptLease } from "../../../../../server/client/kept-lease.ts";
-import { watchChanges } from "../../../../../server/client/watch-changes.ts";
-import { startProxy } from "../../../../support/members/running-proxy.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { TOKEN_KINDS } from "../../../../support/members/authentication.ts";
+import { Client } from "#/server/client/client.ts";
+import { observeLeaders } from "#/server/client/election.ts";
+import { KeptLease } from "#/server/client/kept-lease.ts";
+import { watchChanges } from "#/server/client/watch-changes.ts";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { TOKEN_KINDS } from "#/test/support/members/authentication.ts";
 import { collect, connect, post, startMember, startWaitingCalls, text, under, type Member } from "./access-fixture.ts";
 
 const REFUSED_TOKEN = /invalid auth token|revision of auth store is old/;

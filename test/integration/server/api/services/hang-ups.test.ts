@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { sampleLines } from "../../../../../operator/types/metrics-text.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { openFiles } from "../../../../support/processes/open-files.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startKvorum } from "../../../../support/members/start-members.ts";
+import { sampleLines } from "#/operator/types/metrics-text.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { openFiles } from "#/test/support/processes/open-files.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startKvorum } from "#/test/support/members/start-members.ts";
 import { sendAndDisconnect, exchanges } from "./truncated-exchanges.ts";
 
 /**

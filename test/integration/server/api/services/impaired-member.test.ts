@@ -1,17 +1,14 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { callUnary, methodCodec } from "../../../../../server/client/calls.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { Endpoints } from "../../../../../server/client/endpoints.ts";
-import {
-  Health,
-  HealthCheckResponse_ServingStatus as ServingStatus,
-} from "../../../../../server/lib/proto/gen/health_pb.js";
-import { WatchRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { checkFigure } from "../../../../support/harness/check-figure.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { callUnary, methodCodec } from "#/server/client/calls.ts";
+import { Client } from "#/server/client/client.ts";
+import { Endpoints } from "#/server/client/endpoints.ts";
+import { Health, HealthCheckResponse_ServingStatus as ServingStatus } from "#/server/lib/proto/gen/health_pb.js";
+import { WatchRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { checkFigure } from "#/test/support/harness/check-figure.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 const WAIT = { timeout: 30_000, interval: 50 };
 const GO_CLIENT = { "client-api-version": "3.7" };

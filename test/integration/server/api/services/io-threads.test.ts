@@ -5,11 +5,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 test("a member with I/O threads serves gRPC and HTTP under mutual TLS, reports each thread, and exits cleanly", async () => {
   const ca = await TestCA.make(tempFolder(), "ca");

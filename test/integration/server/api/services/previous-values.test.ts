@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import type { WatchResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startKvorum } from "../../../../support/members/start-members.ts";
+import { Client } from "#/server/client/client.ts";
+import type { WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startKvorum } from "#/test/support/members/start-members.ts";
 
 const key = bytes("key");
 

@@ -3,13 +3,13 @@ import { connect } from "node:http2";
 import { gunzipSync } from "node:zlib";
 import { Profile } from "pprof-format";
 import { expect, test } from "vitest";
-import type { EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { withNodeOptions } from "../../../../support/processes/node-options.ts";
-import { startProcess } from "../../../../support/processes/start-process.ts";
+import type { EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { withNodeOptions } from "#/test/support/processes/node-options.ts";
+import { startProcess } from "#/test/support/processes/start-process.ts";
 
 const SECRET = "s3cr3t";
 

@@ -7,12 +7,12 @@ import {
   RangeRequest_SortTarget as SortTarget,
   type RangeResponse,
   type RangeStreamResponse,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code } from "../../../../../server/lib/rpc/status.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { bytes, type EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { mebibytes, processMemory } from "../../../../support/processes/process-stats.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code } from "#/server/lib/rpc/status.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes, type EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { mebibytes, processMemory } from "#/test/support/processes/process-stats.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 
 type Request = MessageInitShape<typeof KV.method.rangeStream.input>;
 

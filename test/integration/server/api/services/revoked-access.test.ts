@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import type { Client } from "../../../../../server/client/client.ts";
-import { KeptLease } from "../../../../../server/client/kept-lease.ts";
-import { watchChanges } from "../../../../../server/client/watch-changes.ts";
-import { Permission_Type as PermissionType } from "../../../../../server/lib/proto/gen/auth_pb.js";
-import { startProxy } from "../../../../support/members/running-proxy.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+import type { Client } from "#/server/client/client.ts";
+import { KeptLease } from "#/server/client/kept-lease.ts";
+import { watchChanges } from "#/server/client/watch-changes.ts";
+import { Permission_Type as PermissionType } from "#/server/lib/proto/gen/auth_pb.js";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 import {
   collect,
   connect,

@@ -1,12 +1,12 @@
 import { expect, onTestFinished, test } from "vitest";
-import { Client } from "../../../../../server/client/client.ts";
-import { Auth } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { enableAuthentication, TOKEN_KINDS, tokenFlags } from "../../../../support/members/authentication.ts";
-import { makeLeader } from "../../../../support/members/leadership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { TcpProxy } from "../../../../support/network/tcp-proxy.ts";
+import { Client } from "#/server/client/client.ts";
+import { Auth } from "#/server/lib/proto/gen/rpc_pb.js";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { enableAuthentication, TOKEN_KINDS, tokenFlags } from "#/test/support/members/authentication.ts";
+import { makeLeader } from "#/test/support/members/leadership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { TcpProxy } from "#/test/support/network/tcp-proxy.ts";
 import { connect, under, watch } from "./access-fixture.ts";
 
 test.each(TOKEN_KINDS)("a member that learns of new passwords from a snapshot ends their %s tokens", async (tokens) => {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 async function startMember(...flags: string[]): Promise<ClusterMember> {
   const cluster = await startCluster({ binary: serverBinary("source"), size: 1, flags });

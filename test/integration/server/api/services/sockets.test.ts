@@ -4,11 +4,11 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 async function dial(url) {
   const socket = connect(Number(new URL(url).port), "127.0.0.1").on("error", () => undefined);

@@ -4,9 +4,9 @@ import { connect } from "node:http2";
 import { createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 
 const PUT = JSON.stringify({ key: btoa("k"), value: btoa("v") });
 const WATCH = JSON.stringify({ create_request: { key: btoa("quiet") } });

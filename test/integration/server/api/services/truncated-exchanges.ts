@@ -1,20 +1,13 @@
 import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import type { DescService } from "@bufbuild/protobuf";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import { GATEWAY_ROUTES } from "../../../../../server/api/gateway/gateway-routes.ts";
-import { Health } from "../../../../../server/lib/proto/gen/health_pb.js";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../server/lib/proto/gen/v3lock_pb.js";
-import {
-  callHeaders,
-  END_HEADERS,
-  END_STREAM,
-  FRAME,
-  frame,
-  PREFACE,
-} from "../../../../support/network/http2-frames.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { GATEWAY_ROUTES } from "#/server/api/gateway/gateway-routes.ts";
+import { Health } from "#/server/lib/proto/gen/health_pb.js";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import { callHeaders, END_HEADERS, END_STREAM, FRAME, frame, PREFACE } from "#/test/support/network/http2-frames.ts";
 
 const SERVICES: readonly DescService[] = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Health];
 const PROBES = ["/health", "/livez", "/readyz", "/version", "/metrics", "/debug/vars", "/nothing"];

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { KV, type TxnRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { KV, type TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { startProxy } from "../../../../support/members/running-proxy.ts";
-import { bytes, details, EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { atEnd, forAll } from "../../../../support/harness/lifetime.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { startProxy } from "#/test/support/members/running-proxy.ts";
+import { bytes, details, EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { atEnd, forAll } from "#/test/support/harness/lifetime.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 

@@ -2,15 +2,15 @@ import { connect } from "node:http2";
 import { connect as connectSocket } from "node:net";
 import { toBinary, create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { sampleLines } from "../../../../../operator/types/metrics-text.ts";
+import { sampleLines } from "#/operator/types/metrics-text.ts";
 import {
   WatchCreateRequestSchema,
   WatchProgressRequestSchema,
   WatchRequestSchema,
   type WatchRequest,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { startKvorum } from "../../../../support/members/start-members.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { startKvorum } from "#/test/support/members/start-members.ts";
 
 /** Far more requests than a member reads from a client that does not read its responses. */
 const REQUESTS = 1_000_000;

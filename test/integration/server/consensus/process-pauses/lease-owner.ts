@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client } from "../../../../../server/client/client.ts";
+import { Client } from "#/server/client/client.ts";
 
 const RENEW_EVERY_MS = 400;
 /** Long enough for a member to find the next leader. A paused member does not respond at all. */

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { fillKeys } from "../../../../support/clients/fill-keys.ts";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { keepOption, parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { metricSum, waitUntilLevel } from "../../../../support/members/follower-progress.ts";
-import { agreedLeader, transferLeadership } from "../../../../support/members/leadership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { mebibytes } from "../../../../support/processes/process-stats.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { metricSum, waitUntilLevel } from "#/test/support/members/follower-progress.ts";
+import { agreedLeader, transferLeadership } from "#/test/support/members/leadership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { mebibytes } from "#/test/support/processes/process-stats.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const values = suiteCommand(
   "absence",

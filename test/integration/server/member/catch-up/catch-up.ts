@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seriesValue } from "../../../../../operator/types/metrics-text.ts";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { FILLED_VALUE_BYTES, fillKeys } from "../../../../support/clients/fill-keys.ts";
-import { EventLoopMonitor } from "../../../../support/metrics/event-loop-monitor.ts";
-import { mebibytes, processMemory } from "../../../../support/processes/process-stats.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { TcpProxy } from "../../../../support/network/tcp-proxy.ts";
-import { keepOption, parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { checkData } from "../../../../support/clients/check-data.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { FILLED_VALUE_BYTES, fillKeys } from "#/test/support/clients/fill-keys.ts";
+import { EventLoopMonitor } from "#/test/support/metrics/event-loop-monitor.ts";
+import { mebibytes, processMemory } from "#/test/support/processes/process-stats.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { TcpProxy } from "#/test/support/network/tcp-proxy.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { checkData } from "#/test/support/clients/check-data.ts";
 
 const values = suiteCommand(
   "catch-up",

@@ -1,16 +1,11 @@
 import { expect, test } from "vitest";
-import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  AlarmType,
-  KV,
-  Maintenance,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { damageStore } from "../../../../support/storage/damaged-store.ts";
-import { bytes, details } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType, KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { damageStore } from "#/test/support/storage/damaged-store.ts";
+import { bytes, details } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /** Starts three members and writes some keys, then stops one follower and damages its store. */
 async function damagedCluster(...flags: string[]): Promise<{ cluster: Cluster; damaged: ClusterMember; id: bigint }> {

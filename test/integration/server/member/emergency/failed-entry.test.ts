@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ENTRY_PREFIX } from "../../../../../server/consensus/transport/peer-paths.ts";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { details } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { ENTRY_PREFIX } from "#/server/consensus/transport/peer-paths.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { details } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /**
  * Starts three members with an injected bug that makes a put of "poison" fail to apply. The bug affects the named

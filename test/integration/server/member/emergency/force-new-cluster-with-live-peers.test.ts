@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { startAll, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { startAll, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 const DISPUTED_REMOVAL_LOG = "a peer reports this member as removed, but the majority does not";
 

@@ -1,11 +1,11 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { startRemoved } from "../../../../support/members/start-removed.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { startRemoved } from "#/test/support/members/start-removed.ts";
 
 function start(members: readonly ClusterMember[]): void {
   for (const member of members) member.start();

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
-import { SYNC_CALLS, systemCalls } from "../../../../support/processes/system-calls.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
+import { SYNC_CALLS, systemCalls } from "#/test/support/processes/system-calls.ts";
 
 const WRITES = 50;
 

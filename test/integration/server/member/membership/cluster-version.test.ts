@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { DowngradeRequest_DowngradeAction as Action, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { POLL_INTERVAL_MS } from "../../../../../server/member/tasks/members/version-monitor.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { DowngradeRequest_DowngradeAction as Action, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { POLL_INTERVAL_MS } from "#/server/member/tasks/members/version-monitor.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 const WITHOUT_FLAG = serverBinary("source-3.7");
 

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { details } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { startRemoved } from "../../../../support/members/start-removed.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { details } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { startRemoved } from "#/test/support/members/start-removed.ts";
 
 /**
  * How long a member must be connected before it counts as healthy when a membership change is validated (etcd's

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster as ClusterService } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import type { ServerBinary } from "../../../../support/members/server-binary.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { checkData } from "../../../../support/clients/check-data.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { checkData } from "#/test/support/clients/check-data.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 
 /** The message that the leader logs when it has entered or left a joint configuration. */

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 
 /** A summary of the membership changes in the combined logs of all members. */
 export interface MembershipLog {

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { keepOption, parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { checkData } from "../../../../support/clients/check-data.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { checkData } from "#/test/support/clients/check-data.ts";
 import { killBetweenEnterAndLeave } from "./joint-leader-kill.ts";
 import { checkMembershipLog, membershipLog } from "./membership-log.ts";
 

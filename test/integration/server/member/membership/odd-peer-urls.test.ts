@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 test.each([
   ["too long", `unixs://${"a".repeat(120)}:1`],

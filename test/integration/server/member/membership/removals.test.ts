@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { Cluster as ClusterService, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { details } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { checkFigure } from "../../../../support/harness/check-figure.ts";
+import { Cluster as ClusterService, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { details } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { checkFigure } from "#/test/support/harness/check-figure.ts";
 
 /**
  * The latency above which a write counts as slow. For comparison, an election takes at least one second, and a lost

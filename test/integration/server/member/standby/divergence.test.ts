@@ -1,9 +1,9 @@
 import { cpSync, rmSync } from "node:fs";
 import { expect, test } from "vitest";
-import { Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import type { Pod } from "../../../../support/operator/pod.ts";
+import { Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import type { Pod } from "#/test/support/operator/pod.ts";
 import { localKeys, Site } from "./sites.ts";
 
 /** With these flags, 20 writes move the start of the log past a member that is away. */

@@ -1,13 +1,13 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { newestStoreFolder } from "../../../../../server/member/data-dir/store/store-folders.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { Auth, KV, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import type { Pod } from "../../../../support/operator/pod.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { newestStoreFolder } from "#/server/member/data-dir/store/store-folders.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { Auth, KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { Pod } from "#/test/support/operator/pod.ts";
 import { localKeys, Site } from "./sites.ts";
-import { rewriteTables } from "../../../../support/storage/rewrite-tables.ts";
+import { rewriteTables } from "#/test/support/storage/rewrite-tables.ts";
 
 export const LEASE = 77n;
 /** With this many values of 128 KiB, a store has closed value files. */

@@ -1,12 +1,12 @@
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Membership } from "../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 import { localKeys } from "./sites.ts";
 
 test("the advice for a standby's only survivor keeps the writes that only its WAL has", async () => {

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { MemberStep } from "../../../../../server/process/pod/member-run.ts";
-import { Membership } from "../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import type { MemberStep } from "#/server/process/pod/member-run.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
 import {
   AlarmRequest_AlarmAction,
   AlarmType,
@@ -11,11 +11,11 @@ import {
   KV,
   Lease,
   Maintenance,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { hashAgreement } from "../../../../support/clients/hash-agreement.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import type { Pod } from "../../../../support/operator/pod.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import type { Pod } from "#/test/support/operator/pod.ts";
 import { LEASE, lostPrimary, memberFolder, volumeEntries } from "./lost-primary.ts";
 import { ACCEPTED, BUMP, fileHashes, localKeys, Site } from "./sites.ts";
 

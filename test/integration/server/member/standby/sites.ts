@@ -2,13 +2,13 @@ import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { expect } from "vitest";
-import { hexId } from "../../../../../server/lib/base/ids.ts";
-import { Membership } from "../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { ManualOperator } from "../../../../support/operator/manual-operator.ts";
-import { kvorumCommand, Pod, type PodCluster } from "../../../../support/operator/pod.ts";
-import { killAtEnd } from "../../../promises/members.ts";
+import { hexId } from "#/server/lib/base/ids.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { kvorumCommand, Pod, type PodCluster } from "#/test/support/operator/pod.ts";
+import { killAtEnd } from "#/test/integration/promises/members.ts";
 
 /** One incarnation of an EtcdCluster, with an operator that the test drives by hand. */
 export class Site {

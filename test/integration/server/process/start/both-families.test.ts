@@ -2,10 +2,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 
 const HAS_IPV6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
 /** On a machine without IPv6, the test shows that 0.0.0.0 still serves IPv4. */

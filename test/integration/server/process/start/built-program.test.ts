@@ -1,8 +1,8 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { NODE_FLAGS, SERVER_FOLDER } from "../../../../../tools/build/launcher.ts";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
+import { NODE_FLAGS, SERVER_FOLDER } from "#/tools/build/launcher.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
 
 test("V8 accepts the cached bytecode of every file that the built etcd loads for a member", () => {
   const script = `

@@ -1,11 +1,11 @@
 import { cpSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Cluster as Members } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { hashAgreement } from "../../../../support/clients/hash-agreement.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster } from "../../../../support/members/start-members.ts";
+import { Cluster as Members } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster } from "#/test/support/members/start-members.ts";
 
 function clusterOf(size: number, flags: readonly string[] = []): Promise<Cluster> {
   return createCluster({ binary: serverBinary("source"), size, flags });

@@ -2,12 +2,12 @@ import { execFileSync } from "node:child_process";
 import { cpSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { exerciseMember } from "../../../../support/members/exercise-member.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startServer } from "../../../../support/members/start-members.ts";
-import { reportedMemoryLimit } from "../../../../support/processes/reported-memory-limit.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { exerciseMember } from "#/test/support/members/exercise-member.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startServer } from "#/test/support/members/start-members.ts";
+import { reportedMemoryLimit } from "#/test/support/processes/reported-memory-limit.ts";
 
 const KVORUM = serverBinary("kvorum").command;
 const FLAGS = ["--bcrypt-cost=4"];

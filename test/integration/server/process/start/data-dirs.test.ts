@@ -1,14 +1,14 @@
 import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { bytes, EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { hashAgreement } from "../../../../support/clients/hash-agreement.ts";
-import { ANY_PORTS, folderContents, runUntilExit } from "../../../../support/members/refused-start.ts";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startKvorum } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes, EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import { ANY_PORTS, folderContents, runUntilExit } from "#/test/support/members/refused-start.ts";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startKvorum } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** Returns a folder's contents without LevelDB's own files, which LevelDB rewrites whenever it is opened. */
 function contents(folder: string): string {

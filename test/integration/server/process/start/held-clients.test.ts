@@ -1,17 +1,17 @@
 import { copyFileSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { fetchIdentity, requestAdmission } from "../../../../../operator/etcd/identity.ts";
-import { peerRequest, withPeerTls } from "../../../../../operator/etcd/peer-request.ts";
-import { Auth, Cluster, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Membership } from "../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { details, EtcdClient } from "../../../../support/clients/etcd-client.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { killAtEnd } from "../../../promises/members.ts";
-import { ACCEPTED, Site } from "../../member/standby/sites.ts";
+import { fetchIdentity, requestAdmission } from "#/operator/etcd/identity.ts";
+import { peerRequest, withPeerTls } from "#/operator/etcd/peer-request.ts";
+import { Auth, Cluster, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { details, EtcdClient } from "#/test/support/clients/etcd-client.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { killAtEnd } from "#/test/integration/promises/members.ts";
+import { ACCEPTED, Site } from "#/test/integration/server/member/standby/sites.ts";
 
 const HELD = "kvorum: the operator is still applying the users to this data, so try again";
 const outcome = (call) => call.then(() => "served", details);

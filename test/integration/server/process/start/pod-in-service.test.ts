@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { ManualOperator } from "../../../../support/operator/manual-operator.ts";
-import { kvorumCommand, Pod } from "../../../../support/operator/pod.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { Client } from "#/server/client/client.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { kvorumCommand, Pod } from "#/test/support/operator/pod.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "kvorum-pod-in-service-"));
 const pods: Pod[] = [];

@@ -1,11 +1,11 @@
 import { copyFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { ManualOperator } from "../../../../support/operator/manual-operator.ts";
-import { kvorumCommand, Pod } from "../../../../support/operator/pod.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { kvorumCommand, Pod } from "#/test/support/operator/pod.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 const NAMES = ["x-0", "x-1"];
 

@@ -2,13 +2,13 @@ import { hash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { renderPolicyFile } from "../../../../../operator/types/cluster/policy-file.ts";
-import { POLICY_FILE_KEY, POLICY_FILE_VARIABLE } from "../../../../../operator/types/names.ts";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
-import { ManualOperator } from "../../../../support/operator/manual-operator.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { bootstrapPod, CLUSTER_UID, killAtEnd, podCluster } from "../../../promises/members.ts";
+import { renderPolicyFile } from "#/operator/types/cluster/policy-file.ts";
+import { POLICY_FILE_KEY, POLICY_FILE_VARIABLE } from "#/operator/types/names.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { bootstrapPod, CLUSTER_UID, killAtEnd, podCluster } from "#/test/integration/promises/members.ts";
 
 test("a pod's identity reports the policy file that its environment names, and why a later one is rejected", async () => {
   const operator = new ManualOperator(CLUSTER_UID, () => []);

@@ -3,12 +3,12 @@ import { request, Agent } from "node:http";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { serviceManager } from "../../../../support/processes/service-manager.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { createCluster, createServer, startServer } from "../../../../support/members/start-members.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { serviceManager } from "#/test/support/processes/service-manager.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { createCluster, createServer, startServer } from "#/test/support/members/start-members.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const KVORUM = serverBinary("source-3.7").command;
 

@@ -2,11 +2,11 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, rmSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { filesEndingWith } from "../../../../support/storage/damaged-files.ts";
-import { startBuiltMember } from "../../../promises/members.ts";
-import { writeSample } from "../../../promises/sample-data.ts";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { filesEndingWith } from "#/test/support/storage/damaged-files.ts";
+import { startBuiltMember } from "#/test/integration/promises/members.ts";
+import { writeSample } from "#/test/integration/promises/sample-data.ts";
 
 const cut = (file) => truncateSync(file, 100);
 

@@ -1,11 +1,11 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { startAll, type Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
+import { Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { startAll, type Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
 
 /**
  * Starts a cluster and waits until every member has stored the key "old" and has recorded which WALs its peers have.

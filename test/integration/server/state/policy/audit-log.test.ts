@@ -6,26 +6,19 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { create, fromJson, toJson } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { GATEWAY_ROUTES } from "../../../../../server/api/gateway/gateway-routes.ts";
-import {
-  Auth,
-  Cluster as ClusterService,
-  KV,
-  Lease,
-  Maintenance,
-  Watch,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../server/lib/proto/gen/v3lock_pb.js";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { GATEWAY_ROUTES } from "#/server/api/gateway/gateway-routes.ts";
+import { Auth, Cluster as ClusterService, KV, Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { TEST_SEED } from "#/test/support/harness/test-seed.ts";
 
 const SECRET = "s3cret";
 const TIMEOUT_MS = 60_000;

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { Client, Code, type ClientOptions } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { atEnd, forAll } from "../../../../support/harness/lifetime.ts";
-import { metricByLabel } from "../../../../support/kubernetes/policy-volume.ts";
-import { limitedMember } from "../../../../support/members/limited-member.ts";
+import { Client, Code, type ClientOptions } from "#/server/client/client.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { atEnd, forAll } from "#/test/support/harness/lifetime.ts";
+import { metricByLabel } from "#/test/support/kubernetes/policy-volume.ts";
+import { limitedMember } from "#/test/support/members/limited-member.ts";
 
 const USERS = ["root", "ann", "bob", "eve", "lister"];
 const IMPATIENT = { timeoutMs: 200 };

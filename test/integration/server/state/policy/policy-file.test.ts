@@ -2,16 +2,16 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { KV, Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Lock } from "../../../../../server/lib/proto/gen/v3lock_pb.js";
-import type { Cluster } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { metricByLabel, PolicyVolume } from "../../../../support/kubernetes/policy-volume.ts";
-import { ANY_PORTS, runUntilExit } from "../../../../support/members/refused-start.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import type { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { metricByLabel, PolicyVolume } from "#/test/support/kubernetes/policy-volume.ts";
+import { ANY_PORTS, runUntilExit } from "#/test/support/members/refused-start.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 function startWithPolicy(volume: PolicyVolume, ...flags: readonly string[]): Promise<Cluster> {
   const binary = serverBinary("kvorum");

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { Client, Code, type ClientOptions, type RpcError } from "../../../../../server/client/client.ts";
-import { prefixEnd } from "../../../../../server/client/prefix-end.ts";
-import type { WatchResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { atEnd, forAll, withCleanups } from "../../../../support/harness/lifetime.ts";
-import { limitedMember } from "../../../../support/members/limited-member.ts";
-import { metricByLabel } from "../../../../support/kubernetes/policy-volume.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startProcess } from "../../../../support/processes/start-process.ts";
+import { Client, Code, type ClientOptions, type RpcError } from "#/server/client/client.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import type { WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { atEnd, forAll, withCleanups } from "#/test/support/harness/lifetime.ts";
+import { limitedMember } from "#/test/support/members/limited-member.ts";
+import { metricByLabel } from "#/test/support/kubernetes/policy-volume.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startProcess } from "#/test/support/processes/start-process.ts";
 
 // A debt of one large request outlasts any test at a byte per second, so no test depends on the speed of the machine.
 const LARGE = new Uint8Array(10_000);

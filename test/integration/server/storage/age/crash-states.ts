@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { systemCalls } from "../../../../support/processes/system-calls.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { systemCalls } from "#/test/support/processes/system-calls.ts";
 
 /** The arguments with which strace records what `crashStates` needs. */
 export const STRACE_ARGUMENTS = [

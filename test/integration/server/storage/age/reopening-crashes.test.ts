@@ -3,10 +3,10 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
-import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
-import { MAX_UNTRIMMED_BYTES } from "../../../../../server/storage/leveldb/prepare-files.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { ageStore } from "../../../../support/storage/aged-store.ts";
+import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
+import { MAX_UNTRIMMED_BYTES } from "#/server/storage/leveldb/prepare-files.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { ageStore } from "#/test/support/storage/aged-store.ts";
 import { crashStates, readFiles, STRACE_ARGUMENTS, type Files } from "./crash-states.ts";
 
 test("a kill or a power failure at any step of a rewriting or a reopening loses no synced batch", async () => {

@@ -1,7 +1,7 @@
 import { writeSync } from "node:fs";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
-import { memberStoreOptions } from "../../../../support/storage/member-store-options.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
+import { memberStoreOptions } from "#/test/support/storage/member-store-options.ts";
 
 // Opens the store in a folder as a member does, and writes numbered batches until it has reopened twice. It prints each
 // number once its batch is durable.

@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import {
   keepOption,
   parseNumber,
   seedOption,
   serverOption,
   suiteCommand,
-} from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
+} from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
 import { checkLonePut } from "./lone-put.ts";
 import { ValueChurn } from "./value-churn.ts";
 

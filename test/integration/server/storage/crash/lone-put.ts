@@ -1,11 +1,11 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import type { ServerBinary } from "../../../../support/members/server-binary.ts";
-import { SYNC_CALLS, systemCalls, type SystemCall } from "../../../../support/processes/system-calls.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
+import { SYNC_CALLS, systemCalls, type SystemCall } from "#/test/support/processes/system-calls.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 
 /** The name of strace's output file in the member's folder. */
 const TRACE = "trace";

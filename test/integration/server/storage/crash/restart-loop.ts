@@ -1,21 +1,21 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { HoldingProxy } from "../../../../support/network/holding-proxy.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { HoldingProxy } from "#/test/support/network/holding-proxy.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import {
   keepOption,
   parseNumber,
   seedOption,
   serverOption,
   suiteCommand,
-} from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { checkData } from "../../../../support/clients/check-data.ts";
-import { nodeOptions } from "../../../../support/processes/node-options.ts";
+} from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { checkData } from "#/test/support/clients/check-data.ts";
+import { nodeOptions } from "#/test/support/processes/node-options.ts";
 
 const values = suiteCommand(
   "restart-loop",

@@ -1,9 +1,9 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { KV, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
+import { KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
 
 const VALUE_BYTES = 64 * 1024;
 const ROUNDS_PER_DEFRAGMENTATION = 5;

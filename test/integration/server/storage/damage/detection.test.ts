@@ -1,12 +1,12 @@
 import { rmSync, truncateSync } from "node:fs";
 import { expect, test, type TestContext } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { Compare_CompareTarget as CompareTarget, KV, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { filesEndingWith, findText, flipBit } from "../../../../support/storage/damaged-files.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { Client } from "#/server/client/client.ts";
+import { Compare_CompareTarget as CompareTarget, KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { filesEndingWith, findText, flipBit } from "#/test/support/storage/damaged-files.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { NO_FLUSH } from "./lone-member.ts";
 
 const FINDING = "found damaged data";

@@ -4,11 +4,11 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test, type TestContext } from "vitest";
-import { Auth, Lease, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { repositoryRoot } from "../../../../../tools/repository-root.ts";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { filesEndingWith } from "../../../../support/storage/damaged-files.ts";
+import { Auth, Lease, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { repositoryRoot } from "#/tools/repository-root.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { filesEndingWith } from "#/test/support/storage/damaged-files.ts";
 import { LoneMember, NO_FLUSH } from "./lone-member.ts";
 
 const LOSS_LINE = "this member has lost its files";

@@ -1,9 +1,9 @@
 import { copyFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { filesEndingWith, findText } from "../../../../support/storage/damaged-files.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { filesEndingWith, findText } from "#/test/support/storage/damaged-files.ts";
 import { LoneMember } from "./lone-member.ts";
 
 /** A member must not acknowledge writes that go to an open file which its next start cannot find. */

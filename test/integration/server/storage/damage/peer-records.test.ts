@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { damagedCluster, swapFirstKey, valueOf } from "../../../../support/members/damaged-cluster.ts";
-import { makeLeader } from "../../../../support/members/leadership.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { damagedCluster, swapFirstKey, valueOf } from "#/test/support/members/damaged-cluster.ts";
+import { makeLeader } from "#/test/support/members/leadership.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 async function values({ client }: ClusterMember): Promise<readonly string[]> {
   const { kvs } = await client.range({ key: bytes("k/"), rangeEnd: bytes("k0") }, 5000);

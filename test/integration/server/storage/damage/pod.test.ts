@@ -2,13 +2,13 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
-import type { IdentityResponse } from "../../../../../server/process/operator-endpoints/phase.ts";
-import { Compare_CompareTarget as CompareTarget, KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { kvorumTool } from "../../../../support/members/kvorum-tool.ts";
-import { ManualOperator } from "../../../../support/operator/manual-operator.ts";
-import { kvorumCommand, Pod } from "../../../../support/operator/pod.ts";
-import { flipBit } from "../../../../support/storage/damaged-files.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import type { IdentityResponse } from "#/server/process/operator-endpoints/phase.ts";
+import { Compare_CompareTarget as CompareTarget, KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { kvorumTool } from "#/test/support/members/kvorum-tool.ts";
+import { ManualOperator } from "#/test/support/operator/manual-operator.ts";
+import { kvorumCommand, Pod } from "#/test/support/operator/pod.ts";
+import { flipBit } from "#/test/support/storage/damaged-files.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /** Starts the only member of a cluster, with one record in a value file at revision 2. */
 async function podWithData({ onTestFinished }: TestContext): Promise<Pod> {

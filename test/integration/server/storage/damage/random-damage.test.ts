@@ -2,10 +2,10 @@ import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync, truncateSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import { HAS_LONG_CASES, TEST_SEED } from "../../../../support/harness/test-seed.ts";
-import { filesEndingWith, overwrite } from "../../../../support/storage/damaged-files.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { HAS_LONG_CASES, TEST_SEED } from "#/test/support/harness/test-seed.ts";
+import { filesEndingWith, overwrite } from "#/test/support/storage/damaged-files.ts";
 import { base64, LoneMember, NO_FLUSH } from "./lone-member.ts";
 
 const RUNS = HAS_LONG_CASES ? 30 : 10;

@@ -1,9 +1,9 @@
 import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { filesEndingWith, findText, flipBit, overwrite } from "../../../../support/storage/damaged-files.ts";
-import { rewriteTables } from "../../../../support/storage/rewrite-tables.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { filesEndingWith, findText, flipBit, overwrite } from "#/test/support/storage/damaged-files.ts";
+import { rewriteTables } from "#/test/support/storage/rewrite-tables.ts";
 import { base64, LoneMember, NO_FLUSH } from "./lone-member.ts";
 
 const large = (text: string): string => text.padEnd(4000, ".");

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { Cluster as ClusterService } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { hashAgreement } from "../../../../support/clients/hash-agreement.ts";
-import { damagedCluster, swapAndForget, swapFirstKey } from "../../../../support/members/damaged-cluster.ts";
-import { makeLeader } from "../../../../support/members/leadership.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { Cluster as ClusterService } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { hashAgreement } from "#/test/support/clients/hash-agreement.ts";
+import { damagedCluster, swapAndForget, swapFirstKey } from "#/test/support/members/damaged-cluster.ts";
+import { makeLeader } from "#/test/support/members/leadership.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { Compare_CompareTarget as CompareTarget, KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { flipBit } from "../../../../support/storage/damaged-files.ts";
-import { reportedMemoryLimit } from "../../../../support/processes/reported-memory-limit.ts";
+import { Compare_CompareTarget as CompareTarget, KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { flipBit } from "#/test/support/storage/damaged-files.ts";
+import { reportedMemoryLimit } from "#/test/support/processes/reported-memory-limit.ts";
 
 /** With this memory limit, one response may have 64 MiB. */
 const MEMORY_LIMIT = reportedMemoryLimit(256);

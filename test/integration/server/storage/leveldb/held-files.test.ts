@@ -1,9 +1,9 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { HeldFiles, type HeldFilesOptions } from "../../../../../server/storage/leveldb/held-files.ts";
-import { openFilesIn } from "../../../../support/processes/open-files.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { HeldFiles, type HeldFilesOptions } from "#/server/storage/leveldb/held-files.ts";
+import { openFilesIn } from "#/test/support/processes/open-files.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const FILE_NAMES = ["000009.ldb", "000010.log", "1000000.ldb", "CURRENT", "LOCK", "MANIFEST-000002"];
 

@@ -1,11 +1,11 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { manifestPath } from "../../../../../server/storage/leveldb/leveldb-manifest.ts";
-import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
-import { MAX_UNTRIMMED_BYTES } from "../../../../../server/storage/leveldb/prepare-files.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { ageStore } from "../../../../support/storage/aged-store.ts";
+import { manifestPath } from "#/server/storage/leveldb/leveldb-manifest.ts";
+import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
+import { MAX_UNTRIMMED_BYTES } from "#/server/storage/leveldb/prepare-files.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { ageStore } from "#/test/support/storage/aged-store.ts";
 
 vi.mock("node:fs/promises", async (original) => {
   const fs = await original();

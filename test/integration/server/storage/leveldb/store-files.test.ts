@@ -1,13 +1,13 @@
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
-import { openFilesIn } from "../../../../support/processes/open-files.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { memberStoreOptions } from "../../../../support/storage/member-store-options.ts";
+import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
+import { openFilesIn } from "#/test/support/processes/open-files.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { memberStoreOptions } from "#/test/support/storage/member-store-options.ts";
 
 // The store holds its files open only if the disk has enough free space, which the test machine may not have.
-vi.mock("../../../../../server/storage/disk/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
+vi.mock("#/server/storage/disk/free-space.ts", () => ({ freeBytes: () => Promise.resolve(Infinity) }));
 
 const { prototype } = createRequire(import.meta.url)("leveldown/chained-batch") as {
   prototype: { _write(options: unknown, done: (error: Error) => void): void };

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { takeBackup } from "../../../../../operator/backup/operations/take-backup.ts";
-import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { MembershipDriver } from "../../../../support/clients/etcd-membership.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { startCluster } from "../../../../support/members/start-members.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { takeBackup } from "#/operator/backup/operations/take-backup.ts";
+import { VolumeStore } from "#/operator/backup/store/volume-store.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { MembershipDriver } from "#/test/support/clients/etcd-membership.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { startCluster } from "#/test/support/members/start-members.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("a verified backup can be taken from a learner whose voters are down", async () => {
   const cluster = await startCluster({ binary: serverBinary("source"), size: 1 });

@@ -1,19 +1,19 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { StateMachine } from "../../../../../server/state/apply/state-machine.ts";
-import { hashInThread } from "../../../../../server/cli/etcdutl/hash-thread.ts";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { restoreRows } from "../../../../../server/member/data-dir/restore/restore-snapshot.ts";
-import { loadStore } from "../../../../../server/member/data-dir/store/load-store.ts";
-import { MIN_RECORDS_TO_SAVE_INDEX } from "../../../../../server/storage/backend/saved-index.ts";
-import { storeFolder } from "../../../../../server/member/data-dir/store/store-folders.ts";
-import { cryptoRandom } from "../../../../../server/lib/system/crypto-random.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { openDiskStore } from "../../../../../server/storage/store/open-store.ts";
-import { hashFilePrefix } from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { metaRows, putRow, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
-import { MACHINE_OPTIONS } from "../../../../support/storage/test-machine.ts";
+import { StateMachine } from "#/server/state/apply/state-machine.ts";
+import { hashInThread } from "#/server/cli/etcdutl/hash-thread.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { restoreRows } from "#/server/member/data-dir/restore/restore-snapshot.ts";
+import { loadStore } from "#/server/member/data-dir/store/load-store.ts";
+import { MIN_RECORDS_TO_SAVE_INDEX } from "#/server/storage/backend/saved-index.ts";
+import { storeFolder } from "#/server/member/data-dir/store/store-folders.ts";
+import { cryptoRandom } from "#/server/lib/system/crypto-random.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { openDiskStore } from "#/server/storage/store/open-store.ts";
+import { hashFilePrefix } from "#/server/storage/snapshot/snapshot-file.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { metaRows, putRow, slicesOf } from "#/test/support/storage/snapshot-rows.ts";
+import { MACHINE_OPTIONS } from "#/test/support/storage/test-machine.ts";
 
 const cluster = { selfName: "a", token: "t", members: [{ name: "a", peerUrls: ["http://127.0.0.1:1"] }] };
 

@@ -2,25 +2,25 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import { FaultMachines } from "../../../../support/faults/fault-machines.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import { FaultMachines } from "#/test/support/faults/fault-machines.ts";
 import {
   keepOption,
   parseNumber,
   seedOption,
   serverOption,
   suiteCommand,
-} from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { GatewayProcess } from "../../../../support/network/gateway-process.ts";
+} from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { GatewayProcess } from "#/test/support/network/gateway-process.ts";
 import { FAULT_KINDS, impairMembers } from "./impair-members.ts";
-import { prepareRun, type Run, type RunOptions } from "../../../../external/server/api/control-plane/run.ts";
+import { prepareRun, type Run, type RunOptions } from "#/test/external/server/api/control-plane/run.ts";
 import {
   makeStoreCertificate,
   startControlPlane,
   STORE_FLAGS,
-} from "../../../../external/server/api/control-plane/start-control-plane.ts";
+} from "#/test/external/server/api/control-plane/start-control-plane.ts";
 import {
   printLogCounts,
   printStats,
@@ -28,7 +28,7 @@ import {
   verifyMembersAgree,
   verifyNoObjectLost,
   verifyNoRestart,
-} from "../../../../external/server/api/control-plane/verify-run.ts";
+} from "#/test/external/server/api/control-plane/verify-run.ts";
 
 const SETUPS = ["etcd", "kvorum", "gateway"] as const;
 type Setup = (typeof SETUPS)[number];

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { FaultMachines } from "../../../../support/faults/fault-machines.ts";
-import { CLIENTS } from "../../../../support/faults/routed-network.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { agreedLeader, makeLeader } from "../../../../support/members/leadership.ts";
-import { ElectedController } from "../../../../external/server/api/control-plane/elected-controller.ts";
-import type { Run } from "../../../../external/server/api/control-plane/run.ts";
+import type { FaultMachines } from "#/test/support/faults/fault-machines.ts";
+import { CLIENTS } from "#/test/support/faults/routed-network.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader, makeLeader } from "#/test/support/members/leadership.ts";
+import { ElectedController } from "#/test/external/server/api/control-plane/elected-controller.ts";
+import type { Run } from "#/test/external/server/api/control-plane/run.ts";
 
 export const FAULT_KINDS = ["cut", "stall", "vanish"] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];

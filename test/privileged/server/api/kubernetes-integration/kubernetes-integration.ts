@@ -1,9 +1,9 @@
 import { join } from "node:path";
-import { cacheFolder } from "../../../../../tools/cache-folder.ts";
-import { KUBERNETES_MINOR } from "../../../../../tools/kubernetes/binaries.ts";
-import { serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { serverBinary, type ServerBinary } from "../../../../support/members/server-binary.ts";
+import { cacheFolder } from "#/tools/cache-folder.ts";
+import { KUBERNETES_MINOR } from "#/tools/kubernetes/binaries.ts";
+import { serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
 import { judge, RESULTS, type Result } from "./judge.ts";
 import { TestPackage } from "./test-package.ts";
 

@@ -12,13 +12,9 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import {
-  kubernetesSource,
-  kubernetesStagingSource,
-  kubernetesTestBinary,
-} from "../../../../../tools/kubernetes/binaries.ts";
-import { etcdctlBinary } from "../../../../../tools/programs/etcd-binaries.ts";
-import type { ServerBinary } from "../../../../support/members/server-binary.ts";
+import { kubernetesSource, kubernetesStagingSource, kubernetesTestBinary } from "#/tools/kubernetes/binaries.ts";
+import { etcdctlBinary } from "#/tools/programs/etcd-binaries.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
 import { parseCases, parseReport, type TestRun } from "./judge.ts";
 
 const OBSERVED_SERVER = join(import.meta.dirname, "observed-server.sh");

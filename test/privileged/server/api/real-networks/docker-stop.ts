@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { agreedLeader } from "../../../../support/members/leadership.ts";
-import type { ServerBinary } from "../../../../support/members/server-binary.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { agreedLeader } from "#/test/support/members/leadership.ts";
+import type { ServerBinary } from "#/test/support/members/server-binary.ts";
 import { Crowd } from "./crowd.ts";
 
 const CONNECTIONS = 1500;

@@ -3,10 +3,10 @@ import { Agent, request, type IncomingMessage } from "node:http";
 import { createInterface } from "node:readline";
 import { json } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
-import { prefixEnd } from "../../../../../server/client/prefix-end.ts";
-import { emptyHistory, type Holder } from "../../../../bench/faults/history.ts";
-import { CALL_TIMEOUT_MS, monotonicMs } from "../../../../bench/faults/workload.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { emptyHistory, type Holder } from "#/test/bench/faults/history.ts";
+import { CALL_TIMEOUT_MS, monotonicMs } from "#/test/bench/faults/workload.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 
 const WRITERS = 6;
 const WATCHERS = 3;

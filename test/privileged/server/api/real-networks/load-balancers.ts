@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { envoyCommand, haproxyCommand, nginxCommand } from "../../../../../tools/programs/load-balancers.ts";
-import type { ClientTls } from "../../../../support/clients/etcd-client.ts";
+import { envoyCommand, haproxyCommand, nginxCommand } from "#/tools/programs/load-balancers.ts";
+import type { ClientTls } from "#/test/support/clients/etcd-client.ts";
 
 /** Clients connect in plaintext, and the load balancer uses mutual TLS with the members. */
 export interface Layout {

@@ -1,7 +1,7 @@
 import { Option } from "commander";
-import { serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import { checkDockerStop } from "./docker-stop.ts";
 import { checkFirewall } from "./firewall.ts";
 import { checkHaproxyUploads } from "./haproxy-uploads.ts";

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { connect, createServer } from "node:net";
-import { freePorts } from "../../../../support/network/free-ports.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
 
 /** Forwards TCP connections to a port on loopback, and delays each chunk in both directions. */
 export async function delayingProxy(stack: AsyncDisposableStack, targetPort: number, delayMs: number): Promise<number> {

@@ -1,6 +1,6 @@
-import { KV, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { CpuCgroup } from "../../../../support/faults/cpu-cgroup.ts";
-import { MachineChanges } from "../../../../support/faults/machine-changes.ts";
+import { KV, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { CpuCgroup } from "#/test/support/faults/cpu-cgroup.ts";
+import { MachineChanges } from "#/test/support/faults/machine-changes.ts";
 import { delayingProxy } from "./delaying-proxy.ts";
 import { rangeOf, VALUE, watchOf } from "./ordinary-traffic.ts";
 

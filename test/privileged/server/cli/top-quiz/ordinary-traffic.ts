@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { prefixEnd } from "../../../../../server/client/prefix-end.ts";
-import { KV, Watch } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { KV, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
 
 const PODS = 4000;
 export const VALUE = randomBytes(2000);

@@ -3,12 +3,12 @@ import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual, promisify } from "node:util";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { Connection } from "../../../../support/clients/raw-connection.ts";
-import { parseNumber, seedOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { Connection } from "#/test/support/clients/raw-connection.ts";
+import { parseNumber, seedOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
 import { HIDDEN_CAUSES } from "./hidden-causes.ts";
 import { fillPods, ordinaryTraffic } from "./ordinary-traffic.ts";
 

@@ -1,6 +1,6 @@
-import type { RoutedNetwork } from "../../../../support/faults/routed-network.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { agreedLeader, makeLeader } from "../../../../support/members/leadership.ts";
+import type { RoutedNetwork } from "#/test/support/faults/routed-network.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader, makeLeader } from "#/test/support/members/leadership.ts";
 import type { SingleAttemptWrites } from "./single-attempt-writes.ts";
 
 /** A cluster under load, at the start of a fault. */

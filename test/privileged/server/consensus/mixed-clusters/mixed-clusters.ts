@@ -2,24 +2,24 @@ import { mkdtempDisposableSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Option } from "commander";
-import { Lease } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import { OpenSessions } from "../../../../support/clients/open-sessions.ts";
-import { FaultMachines } from "../../../../support/faults/fault-machines.ts";
-import type { RoutedNetwork } from "../../../../support/faults/routed-network.ts";
-import { keepOption, parseNumber, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import { OpenSessions } from "#/test/support/clients/open-sessions.ts";
+import { FaultMachines } from "#/test/support/faults/fault-machines.ts";
+import type { RoutedNetwork } from "#/test/support/faults/routed-network.ts";
+import { keepOption, parseNumber, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
 import {
   enableAuthentication,
   logInAtEach,
   refusedTokens,
   ROOT_LOGIN,
   tokenFlags,
-} from "../../../../support/members/authentication.ts";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { agreedLeader, makeLeader } from "../../../../support/members/leadership.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+} from "#/test/support/members/authentication.ts";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { agreedLeader, makeLeader } from "#/test/support/members/leadership.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { LEADER_FAULTS } from "./leader-faults.ts";
 import { PAIRINGS, type Pairing } from "./pairings.ts";
 import { SingleAttemptWrites, WRITE_PREFIX } from "./single-attempt-writes.ts";

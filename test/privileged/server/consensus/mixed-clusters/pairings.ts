@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { etcdWithV2 } from "../../../../../tools/programs/etcd-binaries.ts";
-import { asEtcd36, serverBinary, type ServerBinary } from "../../../../support/members/server-binary.ts";
-import { ensureReleaseBuilt, releaseFolder } from "../../../../integration/promises/built-release.ts";
-import { LAST_RELEASE } from "../../../../integration/promises/releases.ts";
+import { etcdWithV2 } from "#/tools/programs/etcd-binaries.ts";
+import { asEtcd36, serverBinary, type ServerBinary } from "#/test/support/members/server-binary.ts";
+import { ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
 
 /** The server under test in the matching compatibility mode, and the server with which it shares a cluster. */
 export interface Pairing {

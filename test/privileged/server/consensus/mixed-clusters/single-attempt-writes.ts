@@ -1,8 +1,8 @@
-import { prefixEnd } from "../../../../../server/client/prefix-end.ts";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, details } from "../../../../support/clients/etcd-client.ts";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, details } from "#/test/support/clients/etcd-client.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 export const WRITE_PREFIX = "write/";
 const WRITE_EVERY_MS = 10;

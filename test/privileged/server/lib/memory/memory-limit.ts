@@ -1,21 +1,16 @@
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { status, type ServiceError } from "@grpc/grpc-js";
-import { seriesValue } from "../../../../../operator/types/metrics-text.ts";
-import {
-  AlarmRequest_AlarmAction as AlarmAction,
-  KV,
-  Lease,
-  Maintenance,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { MemoryCgroup } from "../../../../support/processes/memory-cgroup.ts";
-import { formatOf } from "../../../../support/members/large-entry.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { parseNumber, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { seriesValue } from "#/operator/types/metrics-text.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, KV, Lease, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { MemoryCgroup } from "#/test/support/processes/memory-cgroup.ts";
+import { formatOf } from "#/test/support/members/large-entry.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { parseNumber, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const values = suiteCommand(
   "memory-limit",

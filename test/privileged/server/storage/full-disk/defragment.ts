@@ -1,7 +1,7 @@
-import { KV, Maintenance } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes, details } from "../../../../support/clients/etcd-client.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes, details } from "#/test/support/clients/etcd-client.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { fillDisk, leaveInodes, removeFiller, mount } from "./small-disk.ts";
 import { putEach } from "./put-each.ts";
 

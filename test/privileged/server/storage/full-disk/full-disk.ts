@@ -1,9 +1,9 @@
-import { Cluster, type ClusterMember } from "../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { keepOption, serverOption, suiteCommand } from "../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { WriteLoad } from "../../../../support/clients/write-load.ts";
-import { checkData } from "../../../../support/clients/check-data.ts";
+import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { keepOption, serverOption, suiteCommand } from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { WriteLoad } from "#/test/support/clients/write-load.ts";
+import { checkData } from "#/test/support/clients/check-data.ts";
 import { checkDefragmentOnFullDisk } from "./defragment.ts";
 import { checkInstallAtFullQuota, DEFAULT_QUOTA_BYTES } from "./install-at-full-quota.ts";
 import { MIB, mount, resize, unmountAll } from "./small-disk.ts";

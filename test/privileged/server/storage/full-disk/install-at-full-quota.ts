@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { quotaBytes } from "../../../../../operator/resources/pod/server-arguments.ts";
-import { KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { bytes, details } from "../../../../support/clients/etcd-client.ts";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import { quotaBytes } from "#/operator/resources/pod/server-arguments.ts";
+import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { bytes, details } from "#/test/support/clients/etcd-client.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { freeMib, MIB, mount } from "./small-disk.ts";
 import { putEach } from "./put-each.ts";
 

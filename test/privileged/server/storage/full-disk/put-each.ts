@@ -1,4 +1,4 @@
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 
 const WRITERS = 16;
 

@@ -1,5 +1,5 @@
-import type { Cluster } from "../../../../support/members/cluster.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
+import type { Cluster } from "#/test/support/members/cluster.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { fillDisk, removeFiller, mount } from "./small-disk.ts";
 
 const DISK_MIB = 100;

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, rmSync, statfsSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import type { ClusterMember } from "../../../../support/members/cluster.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 
 export const MIB = 1024 * 1024;
 const FILLER_FILE = "somebody-elses-file";

@@ -1,10 +1,10 @@
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import { etcdBinaries } from "../../../../../tools/programs/etcd-binaries.ts";
-import type { Cluster, ClusterMember } from "../../../../support/members/cluster.ts";
-import { hashAgreement, hashText } from "../../../../support/clients/hash-agreement.ts";
-import type { Verdicts } from "../../../../support/harness/verdicts.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { etcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import type { Cluster, ClusterMember } from "#/test/support/members/cluster.ts";
+import { hashAgreement, hashText } from "#/test/support/clients/hash-agreement.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { fillDisk, freeMib, mount } from "./small-disk.ts";
 import { putEach } from "./put-each.ts";
 

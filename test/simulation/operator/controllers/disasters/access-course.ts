@@ -1,5 +1,5 @@
-import { findCondition } from "../../../../../operator/types/condition.ts";
-import { etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdRestore } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster, isClusterHealthy } from "../scenarios.ts";
 import { holdOf } from "../simulated-members.ts";
 import { Simulation } from "../simulation.ts";

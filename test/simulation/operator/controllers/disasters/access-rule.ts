@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { USER_ROLE_PREFIX, userRole } from "../../../../../operator/types/user/user-names.ts";
+import { USER_ROLE_PREFIX, userRole } from "#/operator/types/user/user-names.ts";
 import { BrokenRule } from "./broken-rule.ts";
 import { loginOf, MANUAL_USER } from "./user-moves.ts";
 

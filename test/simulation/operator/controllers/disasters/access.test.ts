@@ -1,8 +1,8 @@
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { AuthStore } from "../../../../../server/state/auth/auth-store.ts";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { courseSeeds } from "../../../../support/harness/test-seed.ts";
+import { AuthStore } from "#/server/state/auth/auth-store.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { courseSeeds } from "#/test/support/harness/test-seed.ts";
 import { AccessCourse } from "./access-course.ts";
 import { copyUsers, MANUAL_USER } from "./user-moves.ts";
 

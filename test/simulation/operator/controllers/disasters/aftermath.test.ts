@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
 import { isClusterHealthy } from "../scenarios.ts";
 import { rolesOf } from "../two-sites.ts";
 import { DisasterCourse } from "./disaster-course.ts";

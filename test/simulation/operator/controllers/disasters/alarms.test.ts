@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../../operator/types/condition.ts";
-import { AlarmType } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { findCondition } from "#/operator/types/condition.ts";
+import { AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite, waitForRoles } from "../two-sites.ts";
 

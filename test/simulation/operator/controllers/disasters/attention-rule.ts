@@ -1,4 +1,4 @@
-import { hasRepetition } from "../../check-attention.ts";
+import { hasRepetition } from "#/test/simulation/operator/check-attention.ts";
 import { pluginProblems } from "../plugin-problems.ts";
 import { BrokenRule } from "./broken-rule.ts";
 import { otherSite } from "./disaster-moves.ts";

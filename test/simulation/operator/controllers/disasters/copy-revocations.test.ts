@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from "vitest";
-import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
-import { etcdBackup, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { snapshotKey } from "#/operator/types/backup/backup-layout.ts";
+import { etcdBackup, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { AccessCourse } from "./access-course.ts";
 import { MANUAL_USER } from "./user-moves.ts";
 

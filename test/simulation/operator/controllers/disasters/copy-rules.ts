@@ -1,4 +1,4 @@
-import { incarnationOf } from "../../../../../operator/types/cluster/incarnation.ts";
+import { incarnationOf } from "#/operator/types/cluster/incarnation.ts";
 import { BrokenRule } from "./broken-rule.ts";
 import { SITES } from "./disaster-moves.ts";
 

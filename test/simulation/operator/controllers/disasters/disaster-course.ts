@@ -1,4 +1,4 @@
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite } from "../two-sites.ts";
 import { GRACE_ROUNDS } from "./broken-rule.ts";

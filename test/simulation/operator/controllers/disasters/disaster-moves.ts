@@ -1,7 +1,7 @@
-import { incarnationOf } from "../../../../../operator/types/cluster/incarnation.ts";
-import { findCondition } from "../../../../../operator/types/condition.ts";
-import { LABELS } from "../../../../../operator/types/names.ts";
-import { etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { incarnationOf } from "#/operator/types/cluster/incarnation.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { LABELS } from "#/operator/types/names.ts";
+import { etcdRestore } from "#/test/support/operator/operator-objects.ts";
 import { replicate } from "../simulated-replication.ts";
 import { createSite, partnerOf, requestSwitchover } from "../two-sites.ts";
 

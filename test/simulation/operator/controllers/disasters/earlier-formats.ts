@@ -1,4 +1,4 @@
-import { FIELD_MANAGER, LABELS, RESTORE_COMPONENT } from "../../../../../operator/types/names.ts";
+import { FIELD_MANAGER, LABELS, RESTORE_COMPONENT } from "#/operator/types/names.ts";
 import { NAMESPACE, RESOURCES } from "../stored-objects.ts";
 
 /** For each earlier format, rewrites the stored objects of a procedure as that operator would have left them at the same step. */

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from "vitest";
-import { courseSeeds, HAS_LONG_CASES } from "../../../../support/harness/test-seed.ts";
+import { courseSeeds, HAS_LONG_CASES } from "#/test/support/harness/test-seed.ts";
 import { ReplacementCourse } from "./replacement-course.ts";
 
 const CLUSTERS = [

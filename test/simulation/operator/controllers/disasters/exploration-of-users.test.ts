@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { courseSeeds } from "../../../../support/harness/test-seed.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { courseSeeds } from "#/test/support/harness/test-seed.ts";
 import { LoginCourse } from "./login-course.ts";
 
 const NAMES = ["a", "b", "c", "d"];

@@ -1,5 +1,5 @@
 import { onTestFinished, test } from "vitest";
-import { courseSeeds, HAS_LONG_CASES } from "../../../../support/harness/test-seed.ts";
+import { courseSeeds, HAS_LONG_CASES } from "#/test/support/harness/test-seed.ts";
 import { DisasterCourse, PAIRS } from "./disaster-course.ts";
 
 test.each(courseSeeds(HAS_LONG_CASES ? 9 : PAIRS))(

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../../operator/types/condition.ts";
-import { etcdBackupSchedule } from "../../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdBackupSchedule } from "#/test/support/operator/operator-objects.ts";
 import { isClusterHealthy } from "../scenarios.ts";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite } from "../two-sites.ts";

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { LABELS } from "../../../../../operator/types/names.ts";
+import { LABELS } from "#/operator/types/names.ts";
 import { isClusterHealthy } from "../scenarios.ts";
 import { DisasterCourse } from "./disaster-course.ts";
 

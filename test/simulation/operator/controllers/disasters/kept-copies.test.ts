@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, test } from "vitest";
-import { etcdBackup } from "../../../../support/operator/operator-objects.ts";
+import { etcdBackup } from "#/test/support/operator/operator-objects.ts";
 import { DisasterCourse } from "./disaster-course.ts";
 
 let course;

@@ -1,11 +1,11 @@
 import { vi } from "vitest";
-import { EtcdUserController } from "../../../../../operator/controllers/user/etcd-user-controller.ts";
-import { ownerReference } from "../../../../../operator/resources/owned-metadata.ts";
-import { findCondition } from "../../../../../operator/types/condition.ts";
-import { REVOCATIONS_KEY, revocationsSecretName } from "../../../../../operator/types/user/revocations.ts";
-import { userRole } from "../../../../../operator/types/user/user-names.ts";
-import { authHandlers } from "../../../../support/operator/auth-handlers.ts";
-import { etcdRestore, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { EtcdUserController } from "#/operator/controllers/user/etcd-user-controller.ts";
+import { ownerReference } from "#/operator/resources/owned-metadata.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { REVOCATIONS_KEY, revocationsSecretName } from "#/operator/types/user/revocations.ts";
+import { userRole } from "#/operator/types/user/user-names.ts";
+import { authHandlers } from "#/test/support/operator/auth-handlers.ts";
+import { etcdRestore, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { Simulation } from "../simulation.ts";
 import { addStandby, createFirstSite, createSite, deleteSite, requestSwitchover } from "../two-sites.ts";
 

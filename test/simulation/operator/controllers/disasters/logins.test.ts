@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { courseSeeds } from "../../../../support/harness/test-seed.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { courseSeeds } from "#/test/support/harness/test-seed.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { createSite, deleteSite, waitForRoles } from "../two-sites.ts";
 import { LoginCourse } from "./login-course.ts";
 

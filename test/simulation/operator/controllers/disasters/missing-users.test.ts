@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { findCondition } from "../../../../../operator/types/condition.ts";
-import { etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { LoginCourse } from "./login-course.ts";
 
 let course;

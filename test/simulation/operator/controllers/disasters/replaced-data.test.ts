@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { findCondition } from "../../../../../operator/types/condition.ts";
-import { etcdCluster, PLAIN } from "../../../../support/operator/operator-objects.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdCluster, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { isClusterHealthy } from "../scenarios.ts";
 import { ReplacementCourse } from "./replacement-course.ts";
 

@@ -1,6 +1,6 @@
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { MAX_REPLICAS } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { PLAIN } from "../../../../support/operator/operator-objects.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { MAX_REPLICAS } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { createHealthyCluster } from "../scenarios.ts";
 import { Simulation } from "../simulation.ts";
 import { BrokenRule } from "./broken-rule.ts";

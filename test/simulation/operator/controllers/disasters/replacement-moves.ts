@@ -1,6 +1,6 @@
 import { parse } from "yaml";
-import { ANNOTATIONS, LABELS } from "../../../../../operator/types/names.ts";
-import { BUCKET, etcdBackup, etcdBackupStore, etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { ANNOTATIONS, LABELS } from "#/operator/types/names.ts";
+import { BUCKET, etcdBackup, etcdBackupStore, etcdRestore } from "#/test/support/operator/operator-objects.ts";
 import { DEFAULT_STORE } from "../simulated-stores.ts";
 import { DisasterMoves } from "./disaster-moves.ts";
 import { SimulatedArchiver } from "./simulated-archiver.ts";

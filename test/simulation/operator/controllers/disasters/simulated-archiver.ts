@@ -1,5 +1,5 @@
-import { timestamp } from "../../../../../operator/types/condition.ts";
-import { etcdBackupSchedule } from "../../../../support/operator/operator-objects.ts";
+import { timestamp } from "#/operator/types/condition.ts";
+import { etcdBackupSchedule } from "#/test/support/operator/operator-objects.ts";
 
 /** The archiver of the cluster x. It catches up after an outage, unless a compaction has removed the writes that it lacks. */
 export class SimulatedArchiver {

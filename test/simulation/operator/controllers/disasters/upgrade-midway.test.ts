@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { LABELS } from "../../../../../operator/types/names.ts";
-import { etcdCluster, etcdRestore, PLAIN } from "../../../../support/operator/operator-objects.ts";
+import { LABELS } from "#/operator/types/names.ts";
+import { etcdCluster, etcdRestore, PLAIN } from "#/test/support/operator/operator-objects.ts";
 import { isClusterHealthy } from "../scenarios.ts";
 import { Simulation } from "../simulation.ts";
 import { DisasterCourse } from "./disaster-course.ts";

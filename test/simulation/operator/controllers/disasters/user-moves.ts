@@ -1,6 +1,6 @@
-import { AuthStore } from "../../../../../server/state/auth/auth-store.ts";
-import { WriteBuffer } from "../../../../../server/storage/backend/write-buffer.ts";
-import { etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { AuthStore } from "#/server/state/auth/auth-store.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { etcdUser } from "#/test/support/operator/operator-objects.ts";
 
 /** A user that no EtcdUser made. */
 export const MANUAL_USER = "manual";

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { archiveState } from "../../../../../operator/backup/archive/archive-state.ts";
-import { OpenSegment } from "../../../../../operator/backup/archive/open-segment.ts";
-import { resolveTarget } from "../../../../../operator/backup/archive/resolve-target.ts";
-import { encodeSegment, MAX_MARK_DISTANCE_MS } from "../../../../../operator/backup/archive/segment-format.ts";
+import { archiveState } from "#/operator/backup/archive/archive-state.ts";
+import { OpenSegment } from "#/operator/backup/archive/open-segment.ts";
+import { resolveTarget } from "#/operator/backup/archive/resolve-target.ts";
+import { encodeSegment, MAX_MARK_DISTANCE_MS } from "#/operator/backup/archive/segment-format.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const START_MS = 1_800_000_000_000;
-const RUNS = 60;
 
 const seconds = fc.integer({ min: 1, max: 12 });
 const scenarios = fc.record({
@@ -147,6 +147,6 @@ test("every restore target that the status lists or an error suggests resolves, 
     }
     for (const target of suggestedTargets.values()) await resolve(target);
   });
-  await fc.assert(property, { numRuns: RUNS });
+  await fc.assert(property, { numRuns: searchSize(60) });
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(5);
 }, 600_000);

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { archiveState } from "../../../../../operator/backup/archive/archive-state.ts";
-import { findBaseBackup, lastGap, restorableWindows } from "../../../../../operator/backup/archive/coverage.ts";
-import { expiredKeys } from "../../../../../operator/backup/archive/expiry.ts";
-import { OpenSegment } from "../../../../../operator/backup/archive/open-segment.ts";
-import { pointAtTime, resolveTarget } from "../../../../../operator/backup/archive/resolve-target.ts";
-import { decodeSegment, encodeRows, encodeSegment } from "../../../../../operator/backup/archive/segment-format.ts";
+import { archiveState } from "#/operator/backup/archive/archive-state.ts";
+import { findBaseBackup, lastGap, restorableWindows } from "#/operator/backup/archive/coverage.ts";
+import { expiredKeys } from "#/operator/backup/archive/expiry.ts";
+import { OpenSegment } from "#/operator/backup/archive/open-segment.ts";
+import { pointAtTime, resolveTarget } from "#/operator/backup/archive/resolve-target.ts";
+import { decodeSegment, encodeRows, encodeSegment } from "#/operator/backup/archive/segment-format.ts";
 
 /**
  * The header of a segment, which is an archive file with the changes of consecutive revisions. Each time mark `[timeMs,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Uploader } from "../../../../../operator/backup/archive/uploader.ts";
-import { collectGarbage } from "../../../../support/harness/collect-garbage.ts";
+import { Uploader } from "#/operator/backup/archive/uploader.ts";
+import { collectGarbage } from "#/test/support/harness/collect-garbage.ts";
 
 const TIMELINE = { namespace: "ns", cluster: "x", clusterUid: "uid", clusterId: "1" };
 const SPAN = { first: 1, last: 1, timeMs: 1 };

@@ -3,17 +3,17 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { expect, test } from "vitest";
-import { decrypterFor } from "../../../../../operator/backup/encryption/age-cipher.ts";
-import { readEncryptionKeys } from "../../../../../operator/backup/encryption/encryption-keys.ts";
-import { toJobError } from "../../../../../operator/backup/job/job-error.ts";
-import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
-import { verifyBackup } from "../../../../../operator/backup/operations/verify-backup.ts";
-import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { volumeBackup, writeKeyFile } from "../../../../support/backup/volume-backup.ts";
+import { decrypterFor } from "#/operator/backup/encryption/age-cipher.ts";
+import { readEncryptionKeys } from "#/operator/backup/encryption/encryption-keys.ts";
+import { toJobError } from "#/operator/backup/job/job-error.ts";
+import { failedResult } from "#/operator/backup/job/job-result.ts";
+import { verifyBackup } from "#/operator/backup/operations/verify-backup.ts";
+import { VolumeStore } from "#/operator/backup/store/volume-store.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { goldenFile, goldenPath } from "#/test/support/harness/golden.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { volumeBackup, writeKeyFile } from "#/test/support/backup/volume-backup.ts";
 
 test("with a key, the snapshot is stored encrypted, and the manifest records the recipient and the stored size and checksum", async () => {
   const { file, workFolder, take } = volumeBackup();

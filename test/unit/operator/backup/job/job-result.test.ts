@@ -1,15 +1,15 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { JobError, toJobError } from "../../../../../operator/backup/job/job-error.ts";
-import { exitCodeOf, failedResult, writeTerminationMessage } from "../../../../../operator/backup/job/job-result.ts";
-import { parseJobResult } from "../../../../../operator/types/jobs/job-result.ts";
-import { StoreError, type StoreFault } from "../../../../../operator/backup/store/object-store.ts";
-import { SnapshotSourceError } from "../../../../../operator/etcd/snapshot-source.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { SnapshotError } from "../../../../../server/storage/snapshot/snapshot-error.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { JobError, toJobError } from "#/operator/backup/job/job-error.ts";
+import { exitCodeOf, failedResult, writeTerminationMessage } from "#/operator/backup/job/job-result.ts";
+import { parseJobResult } from "#/operator/types/jobs/job-result.ts";
+import { StoreError, type StoreFault } from "#/operator/backup/store/object-store.ts";
+import { SnapshotSourceError } from "#/operator/etcd/snapshot-source.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { SnapshotError } from "#/server/storage/snapshot/snapshot-error.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const storeError = (fault: StoreFault): Error => new StoreError(fault, "a sentence");
 const diskError = (code: string): Error => new DiskError("write", "/f", Object.assign(new Error("no"), { code }));

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { StallWatchdog } from "../../../../../operator/backup/job/stall-watchdog.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { volumeBackup } from "../../../../support/backup/volume-backup.ts";
-import { firstChunkTimeoutMs } from "../../../../../operator/etcd/snapshot-source.ts";
+import { StallWatchdog } from "#/operator/backup/job/stall-watchdog.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { volumeBackup } from "#/test/support/backup/volume-backup.ts";
+import { firstChunkTimeoutMs } from "#/operator/etcd/snapshot-source.ts";
 
 test("reports a stall only after more than 15 minutes without disk or store activity", async () => {
   const clock = new ManualClock();

@@ -1,16 +1,16 @@
 import { utimesSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { rebuildSnapshot } from "../../../../../operator/backup/archive/rebuild-snapshot.ts";
-import { segmentKey } from "../../../../../operator/backup/archive/segment-name.ts";
-import { findLatestBackup } from "../../../../../operator/backup/operations/find-latest-backup.ts";
-import { bytesSource } from "../../../../../operator/backup/store/object-store.ts";
-import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { manifestKey, snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
-import { formatManifest } from "../../../../../operator/types/backup/manifest.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { uploadResult } from "../../../../support/backup/upload-result.ts";
+import { rebuildSnapshot } from "#/operator/backup/archive/rebuild-snapshot.ts";
+import { segmentKey } from "#/operator/backup/archive/segment-name.ts";
+import { findLatestBackup } from "#/operator/backup/operations/find-latest-backup.ts";
+import { bytesSource } from "#/operator/backup/store/object-store.ts";
+import { VolumeStore } from "#/operator/backup/store/volume-store.ts";
+import { manifestKey, snapshotKey } from "#/operator/types/backup/backup-layout.ts";
+import { formatManifest } from "#/operator/types/backup/manifest.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { uploadResult } from "#/test/support/backup/upload-result.ts";
 
 const CLUSTER = { namespace: "ns", cluster: "x" };
 

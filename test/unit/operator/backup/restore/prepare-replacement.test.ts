@@ -1,22 +1,22 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, describe, expect, test } from "vitest";
-import type { JobDependencies } from "../../../../../operator/backup/job/job-dependencies.ts";
-import { prepareReplacement } from "../../../../../operator/backup/restore/prepare-replacement.ts";
-import { restoreFetch } from "../../../../../operator/backup/restore/restore-fetch.ts";
-import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import type { OwnerFile } from "../../../../../server/member/data-dir/permits/owner-file.ts";
-import type { Permit } from "../../../../../server/member/data-dir/permits/permit.ts";
-import { validatePermit } from "../../../../../server/member/data-dir/permits/validate-permit.ts";
-import { permittedMember } from "../../../../../server/member/data-dir/permits/permitted-member.ts";
-import { replaceData } from "../../../../../server/member/data-dir/restore/replacement.ts";
-import { readVolume, writeOwnerFile } from "../../../../../server/member/data-dir/permits/volume-files.ts";
-import { decideVolumeAction } from "../../../../../server/member/data-dir/permits/volume-verdict.ts";
-import { goldenFile } from "../../../../support/harness/golden.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import type { JobDependencies } from "#/operator/backup/job/job-dependencies.ts";
+import { prepareReplacement } from "#/operator/backup/restore/prepare-replacement.ts";
+import { restoreFetch } from "#/operator/backup/restore/restore-fetch.ts";
+import { VolumeStore } from "#/operator/backup/store/volume-store.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import type { OwnerFile } from "#/server/member/data-dir/permits/owner-file.ts";
+import type { Permit } from "#/server/member/data-dir/permits/permit.ts";
+import { validatePermit } from "#/server/member/data-dir/permits/validate-permit.ts";
+import { permittedMember } from "#/server/member/data-dir/permits/permitted-member.ts";
+import { replaceData } from "#/server/member/data-dir/restore/replacement.ts";
+import { readVolume, writeOwnerFile } from "#/server/member/data-dir/permits/volume-files.ts";
+import { decideVolumeAction } from "#/server/member/data-dir/permits/volume-verdict.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const KEY = "snapshot.db";
 /** The ID of the cluster's next incarnation, which is its data after an in-place restore. */

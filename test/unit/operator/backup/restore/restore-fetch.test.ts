@@ -1,22 +1,23 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { manifestKey } from "../../../../../operator/types/backup/backup-layout.ts";
-import type { JobErrorCode } from "../../../../../operator/types/jobs/job-error-code.ts";
-import { toJobError } from "../../../../../operator/backup/job/job-error.ts";
-import type { JobDependencies } from "../../../../../operator/backup/job/job-dependencies.ts";
-import { StoreError } from "../../../../../operator/backup/store/object-store.ts";
-import { restoreFetch } from "../../../../../operator/backup/restore/restore-fetch.ts";
-import { VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { decideVolumeAction } from "../../../../../server/member/data-dir/permits/volume-verdict.ts";
-import { readVolume } from "../../../../../server/member/data-dir/permits/volume-files.ts";
-import type { Disk, DiskFile } from "../../../../../server/lib/ports/disk.ts";
-import { fileMethods } from "../../../../../server/lib/ports/file-methods.ts";
-import { goldenFile } from "../../../../support/harness/golden.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { manifestKey } from "#/operator/types/backup/backup-layout.ts";
+import type { JobErrorCode } from "#/operator/types/jobs/job-error-code.ts";
+import { toJobError } from "#/operator/backup/job/job-error.ts";
+import type { JobDependencies } from "#/operator/backup/job/job-dependencies.ts";
+import { StoreError } from "#/operator/backup/store/object-store.ts";
+import { restoreFetch } from "#/operator/backup/restore/restore-fetch.ts";
+import { VolumeStore } from "#/operator/backup/store/volume-store.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { decideVolumeAction } from "#/server/member/data-dir/permits/volume-verdict.ts";
+import { readVolume } from "#/server/member/data-dir/permits/volume-files.ts";
+import type { Disk, DiskFile } from "#/server/lib/ports/disk.ts";
+import { fileMethods } from "#/server/lib/ports/file-methods.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { searchStride } from "#/test/support/harness/test-seed.ts";
 
 const goldenSnapshot = Buffer.from(goldenFile("snapshots/keys100.db"));
 const key = "ns/x/uid/nightly/snapshot.db";
@@ -300,7 +301,7 @@ test("a single rerun completes a restore that was killed at any disk change, and
   const uninterrupted = crashingDisk(Infinity);
   await fixture().restore(testJobDependencies({ disk: uninterrupted.disk }));
   expect(uninterrupted.changes()).toBeGreaterThan(20);
-  for (let maxChanges = 0; maxChanges < uninterrupted.changes(); maxChanges++) {
+  for (let maxChanges = 0; maxChanges < uninterrupted.changes(); maxChanges += searchStride()) {
     const { data, restore } = fixture();
     const { disk } = crashingDisk(maxChanges);
     await restore(testJobDependencies({ disk })).catch((error: unknown) => error);

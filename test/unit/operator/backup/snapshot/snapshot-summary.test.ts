@@ -1,18 +1,18 @@
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { ChangedKeys } from "../../../../../server/storage/snapshot/changed-keys.ts";
-import { readSnapshotSummary } from "../../../../../operator/backup/snapshot/snapshot-summary.ts";
-import { hashKvOfFile } from "../../../../../server/cli/etcdutl/hash-kv-of-file.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { HashKv, KeepSet } from "../../../../../server/state/mvcc/hash.ts";
-import { encodeRecord, encodeTombstone } from "../../../../../server/state/mvcc/record-codec.ts";
-import { encodeRevision } from "../../../../../server/storage/backend/revision.ts";
-import type { SnapshotRow } from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
-import { ETCD_BUCKETS, metaRows, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { writeDatabase } from "../../../../support/storage/write-database.ts";
+import { ChangedKeys } from "#/server/storage/snapshot/changed-keys.ts";
+import { readSnapshotSummary } from "#/operator/backup/snapshot/snapshot-summary.ts";
+import { hashKvOfFile } from "#/server/cli/etcdutl/hash-kv-of-file.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { HashKv, KeepSet } from "#/server/state/mvcc/hash.ts";
+import { encodeRecord, encodeTombstone } from "#/server/state/mvcc/record-codec.ts";
+import { encodeRevision } from "#/server/storage/backend/revision.ts";
+import type { SnapshotRow } from "#/server/storage/snapshot/snapshot-file.ts";
+import { goldenFile, goldenPath } from "#/test/support/harness/golden.ts";
+import { ETCD_BUCKETS, metaRows, slicesOf } from "#/test/support/storage/snapshot-rows.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { writeDatabase } from "#/test/support/storage/write-database.ts";
 
 interface GoldenMetadata {
   readonly etcdHashKV: { readonly hash: number; readonly compact_revision: number; readonly hash_revision: number };

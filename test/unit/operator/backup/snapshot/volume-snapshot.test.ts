@@ -1,15 +1,15 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { operatorMain } from "../../../../../operator/cli/operator-command.ts";
-import { backupCommand, DATA_FOLDER } from "../../../../../operator/resources/jobs/backup-commands.ts";
-import { snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
-import { parseJobResult, type JobResult } from "../../../../../operator/types/jobs/job-result.ts";
-import { Compare_CompareTarget, KV } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Cluster } from "../../../../support/members/cluster.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import { serverBinary } from "../../../../support/members/server-binary.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { operatorMain } from "#/operator/cli/operator-command.ts";
+import { backupCommand, DATA_FOLDER } from "#/operator/resources/jobs/backup-commands.ts";
+import { snapshotKey } from "#/operator/types/backup/backup-layout.ts";
+import { parseJobResult, type JobResult } from "#/operator/types/jobs/job-result.ts";
+import { Compare_CompareTarget, KV } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const STORE = "member/snap/db/store-0000000000000000";
 const key = snapshotKey({ namespace: "ns", cluster: "x", clusterUid: "u", backup: "b" });

@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { constants, gzipSync, zstdCompressSync } from "node:zlib";
 import { generateX25519Identity } from "age-encryption";
 import { expect, test } from "vitest";
-import { restoreSpaceBytes } from "../../../../../operator/types/restore/restore-space.ts";
-import { volumeBackup, writeKeyFile } from "../../../../support/backup/volume-backup.ts";
+import { restoreSpaceBytes } from "#/operator/types/restore/restore-space.ts";
+import { volumeBackup, writeKeyFile } from "#/test/support/backup/volume-backup.ts";
 
 test.each([false, true])(
   "a compressed backup has format 2, verifies and restores (encrypted: %s)",

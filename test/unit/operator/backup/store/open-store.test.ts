@@ -1,13 +1,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bytesSource } from "../../../../../operator/backup/store/object-store.ts";
-import { openStore, objectUri } from "../../../../../operator/backup/store/open-store.ts";
-import { readMountedCredentials } from "../../../../../operator/backup/store/s3/s3-credentials.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { fakeS3 } from "../../../../support/backup/fake-s3.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { bytesSource } from "#/operator/backup/store/object-store.ts";
+import { openStore, objectUri } from "#/operator/backup/store/open-store.ts";
+import { readMountedCredentials } from "#/operator/backup/store/s3/s3-credentials.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { fakeS3 } from "#/test/support/backup/fake-s3.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const describeStore = async (flags: Parameters<typeof openStore>[0]) =>
   (await openStore(flags, testJobDependencies())).description;

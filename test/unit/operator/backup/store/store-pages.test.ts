@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { AzureStore } from "../../../../../operator/backup/store/azure/azure-store.ts";
-import { S3Store } from "../../../../../operator/backup/store/s3/s3-store.ts";
-import { scriptedServer } from "../../../../support/network/scripted-server.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
+import { AzureStore } from "#/operator/backup/store/azure/azure-store.ts";
+import { S3Store } from "#/operator/backup/store/s3/s3-store.ts";
+import { scriptedServer } from "#/test/support/network/scripted-server.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
 
 const STORES = {
   S3: {

@@ -4,13 +4,13 @@ import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { pipeline } from "node:stream";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { bytesSource } from "../../../../../operator/backup/store/object-store.ts";
-import { openStore, type StoreFlags } from "../../../../../operator/backup/store/open-store.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { fakeS3 } from "../../../../support/backup/fake-s3.ts";
-import { fakeSts } from "../../../../support/backup/fake-sts.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { bytesSource } from "#/operator/backup/store/object-store.ts";
+import { openStore, type StoreFlags } from "#/operator/backup/store/open-store.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { fakeS3 } from "#/test/support/backup/fake-s3.ts";
+import { fakeSts } from "#/test/support/backup/fake-sts.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** A host name that only the proxy can resolve, so a request that bypasses the proxy fails. */
 const PROXY_ONLY_HOST = "behind-the-proxy.invalid";

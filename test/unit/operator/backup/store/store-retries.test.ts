@@ -1,14 +1,14 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { azureStoreError } from "../../../../../operator/backup/store/azure/azure-error.ts";
-import { azureIdentity } from "../../../../../operator/backup/store/azure/azure-identity.ts";
-import { openStore } from "../../../../../operator/backup/store/open-store.ts";
-import { startEntra, TENANT } from "../../../../support/backup/fake-entra.ts";
-import { testJobDependencies } from "../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { scriptedServer } from "../../../../support/network/scripted-server.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+import { azureStoreError } from "#/operator/backup/store/azure/azure-error.ts";
+import { azureIdentity } from "#/operator/backup/store/azure/azure-identity.ts";
+import { openStore } from "#/operator/backup/store/open-store.ts";
+import { startEntra, TENANT } from "#/test/support/backup/fake-entra.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { scriptedServer } from "#/test/support/network/scripted-server.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 // A store retries at least what its vendor's SDKs retry.
 

@@ -1,17 +1,13 @@
 import { chmodSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import {
-  bytesSource,
-  type ObjectSource,
-  type StoredObject,
-} from "../../../../../operator/backup/store/object-store.ts";
-import { ABANDONED_AFTER_MS, VolumeStore } from "../../../../../operator/backup/store/volume-store.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import type { Disk } from "../../../../../server/lib/ports/disk.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { fileMethods } from "../../../../../server/lib/ports/file-methods.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { bytesSource, type ObjectSource, type StoredObject } from "#/operator/backup/store/object-store.ts";
+import { ABANDONED_AFTER_MS, VolumeStore } from "#/operator/backup/store/volume-store.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { fileMethods } from "#/server/lib/ports/file-methods.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 

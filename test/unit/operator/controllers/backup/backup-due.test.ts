@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { backupSample } from "../../../../../operator/controllers/backup/backup-sample.ts";
+import { backupSample } from "#/operator/controllers/backup/backup-sample.ts";
 
 const CREATED = "2026-11-01T10:20:00Z";
 const LAST = "2026-11-06T03:05:00Z";

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { JobError } from "../../../../../operator/backup/job/job-error.ts";
-import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
-import { jobOutcome, type StoredJob } from "../../../../../operator/controllers/backup/backup-job-outcome.ts";
-import type { StoredPod } from "../../../../../operator/controllers/cluster/cluster-objects.ts";
-import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
+import { JobError } from "#/operator/backup/job/job-error.ts";
+import { failedResult } from "#/operator/backup/job/job-result.ts";
+import { jobOutcome, type StoredJob } from "#/operator/controllers/backup/backup-job-outcome.ts";
+import type { StoredPod } from "#/operator/controllers/cluster/cluster-objects.ts";
+import type { JsonObject } from "#/test/support/fake-kube/json-object.ts";
 
 const NOW = Date.parse("2026-11-01T12:00:00Z");
 const ago = (seconds: number): string => new Date(NOW - seconds * 1000).toISOString();

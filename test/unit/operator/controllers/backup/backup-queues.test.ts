@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { feedBackupQueues, type BackupQueues } from "../../../../../operator/controllers/backup/backup-queues.ts";
+import { feedBackupQueues, type BackupQueues } from "#/operator/controllers/backup/backup-queues.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -7,7 +7,7 @@ import {
   etcdBackupStore,
   etcdCluster,
   etcdRestore,
-} from "../../../../support/operator/operator-objects.ts";
+} from "#/test/support/operator/operator-objects.ts";
 import { ControllerFixture } from "./controller-fixture.ts";
 
 let fixture: ControllerFixture;

@@ -1,22 +1,22 @@
 import { pino } from "pino";
 import { vi } from "vitest";
-import { armFailpoints } from "../../../../../operator/config/failpoint.ts";
-import type { FailpointName } from "../../../../../operator/config/failpoints.ts";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
-import { Informers } from "../../../../../operator/controllers/informers.ts";
-import type { JobResult } from "../../../../../operator/types/jobs/job-result.ts";
-import { Applier } from "../../../../../operator/kube/applier.ts";
-import { ClusterMetrics } from "../../../../../operator/observability/cluster-metrics.ts";
-import { Registry } from "../../../../../operator/observability/registry.ts";
-import { EventRecorder } from "../../../../../operator/kube/event-recorder.ts";
-import { isFault } from "../../../../../operator/kube/kube-error.ts";
-import type { WorkResult } from "../../../../../operator/kube/work-queue.ts";
-import { FIELD_MANAGER, LABELS } from "../../../../../operator/types/names.ts";
-import type { JsonObject, StoredObject } from "../../../../support/fake-kube/json-object.ts";
-import { requireChartRole } from "../../../../support/kubernetes/chart-role.ts";
-import { KubeHarness, target } from "../../../../support/fake-kube/kube-harness.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
-import { uploadResult } from "../../../../support/backup/upload-result.ts";
+import { armFailpoints } from "#/operator/config/failpoint.ts";
+import type { FailpointName } from "#/operator/config/failpoints.ts";
+import type { ControllerDependencies } from "#/operator/controllers/controller-dependencies.ts";
+import { Informers } from "#/operator/controllers/informers.ts";
+import type { JobResult } from "#/operator/types/jobs/job-result.ts";
+import { Applier } from "#/operator/kube/applier.ts";
+import { ClusterMetrics } from "#/operator/observability/cluster-metrics.ts";
+import { Registry } from "#/operator/observability/registry.ts";
+import { EventRecorder } from "#/operator/kube/event-recorder.ts";
+import { isFault } from "#/operator/kube/kube-error.ts";
+import type { WorkResult } from "#/operator/kube/work-queue.ts";
+import { FIELD_MANAGER, LABELS } from "#/operator/types/names.ts";
+import type { JsonObject, StoredObject } from "#/test/support/fake-kube/json-object.ts";
+import { requireChartRole } from "#/test/support/kubernetes/chart-role.ts";
+import { KubeHarness, target } from "#/test/support/fake-kube/kube-harness.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
+import { uploadResult } from "#/test/support/backup/upload-result.ts";
 
 /** The resource names, in the fake API server, of the kinds that the controllers under test use. */
 export const KINDS = {

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { EtcdBackupController } from "../../../../../operator/controllers/backup/etcd-backup-controller.ts";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
-import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
-import { JobError } from "../../../../../operator/backup/job/job-error.ts";
-import { FIELD_MANAGER, LABELS } from "../../../../../operator/types/names.ts";
-import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
+import { EtcdBackupController } from "#/operator/controllers/backup/etcd-backup-controller.ts";
+import type { ControllerDependencies } from "#/operator/controllers/controller-dependencies.ts";
+import { failedResult } from "#/operator/backup/job/job-result.ts";
+import { JobError } from "#/operator/backup/job/job-error.ts";
+import { FIELD_MANAGER, LABELS } from "#/operator/types/names.ts";
+import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import type { JsonObject } from "#/test/support/fake-kube/json-object.ts";
 import { ControllerFixture, healthyStatus, successfulUpload } from "./controller-fixture.ts";
 
 let fixture: ControllerFixture;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { BY_SCHEDULE, BY_STORE } from "../../../../../operator/controllers/backup/backup-indexes.ts";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
-import { EtcdBackupScheduleController } from "../../../../../operator/controllers/backup/etcd-backup-schedule-controller.ts";
-import type { EtcdBackupScheduleSpecInput } from "../../../../../operator/types/backup/etcd-backup-schedule.ts";
-import { timestamp } from "../../../../../operator/types/condition.ts";
+import { BY_SCHEDULE, BY_STORE } from "#/operator/controllers/backup/backup-indexes.ts";
+import type { ControllerDependencies } from "#/operator/controllers/controller-dependencies.ts";
+import { EtcdBackupScheduleController } from "#/operator/controllers/backup/etcd-backup-schedule-controller.ts";
+import type { EtcdBackupScheduleSpecInput } from "#/operator/types/backup/etcd-backup-schedule.ts";
+import { timestamp } from "#/operator/types/condition.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -11,7 +11,7 @@ import {
   etcdBackupStore,
   etcdCluster,
   etcdRestore,
-} from "../../../../support/operator/operator-objects.ts";
+} from "#/test/support/operator/operator-objects.ts";
 import { ControllerFixture, healthyStatus } from "./controller-fixture.ts";
 
 const MINUTE = 60_000;

@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { EtcdBackupController } from "../../../../../operator/controllers/backup/etcd-backup-controller.ts";
-import { JobProgressController } from "../../../../../operator/controllers/job-progress-controller.ts";
-import { backupProgress } from "../../../../../operator/plugin/commands/backup.ts";
-import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { EtcdBackupController } from "#/operator/controllers/backup/etcd-backup-controller.ts";
+import { JobProgressController } from "#/operator/controllers/job-progress-controller.ts";
+import { backupProgress } from "#/operator/plugin/commands/backup.ts";
+import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { ControllerFixture, healthyStatus, successfulUpload } from "./controller-fixture.ts";
 
 const WEEK_SECONDS = 7 * 24 * 3600;

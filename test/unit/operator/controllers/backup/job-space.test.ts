@@ -1,17 +1,17 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { EtcdBackupController } from "../../../../../operator/controllers/backup/etcd-backup-controller.ts";
-import { observeClusterDeletion } from "../../../../../operator/controllers/cluster/observe/observe-deletion.ts";
-import { observeSeedRestore } from "../../../../../operator/controllers/cluster/observe/observe-seed-restore.ts";
-import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
-import { fetchSpace, rehearsalSpace, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
-import { rehearsalJob } from "../../../../../operator/resources/backup/rehearsal-job.ts";
-import { snapshotJob } from "../../../../../operator/resources/jobs/snapshot-job.ts";
-import type { Job } from "../../../../../operator/resources/kubernetes-objects.ts";
-import { restoreJob } from "../../../../../operator/resources/restore/restore-job.ts";
-import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import { comparisonBackupName } from "../../../../../operator/types/names.ts";
-import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
-import type { EtcdBackupStoreSpecInput } from "../../../../../operator/types/store/etcd-backup-store.ts";
+import { EtcdBackupController } from "#/operator/controllers/backup/etcd-backup-controller.ts";
+import { observeClusterDeletion } from "#/operator/controllers/cluster/observe/observe-deletion.ts";
+import { observeSeedRestore } from "#/operator/controllers/cluster/observe/observe-seed-restore.ts";
+import { EtcdRestoreController } from "#/operator/controllers/restore/etcd-restore-controller.ts";
+import { fetchSpace, rehearsalSpace, uploadSpace } from "#/operator/plan/backup/job-space.ts";
+import { rehearsalJob } from "#/operator/resources/backup/rehearsal-job.ts";
+import { snapshotJob } from "#/operator/resources/jobs/snapshot-job.ts";
+import type { Job } from "#/operator/resources/kubernetes-objects.ts";
+import { restoreJob } from "#/operator/resources/restore/restore-job.ts";
+import type { EtcdClusterStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
+import { comparisonBackupName } from "#/operator/types/names.ts";
+import type { EtcdRestoreSpecInput } from "#/operator/types/restore/etcd-restore.ts";
+import type { EtcdBackupStoreSpecInput } from "#/operator/types/store/etcd-backup-store.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -19,8 +19,8 @@ import {
   etcdBackupStore,
   etcdCluster,
   etcdRestore,
-} from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+} from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 import { ControllerFixture, healthyStatus, successfulUpload } from "./controller-fixture.ts";
 
 const GIB = 2 ** 30;

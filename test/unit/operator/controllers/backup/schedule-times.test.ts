@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { scheduleTimes } from "../../../../../operator/controllers/backup/schedule-times.ts";
+import { scheduleTimes } from "#/operator/controllers/backup/schedule-times.ts";
 
 const formatTime = (ms: number): string => new Date(ms).toISOString().replace(":00.000Z", "");
 

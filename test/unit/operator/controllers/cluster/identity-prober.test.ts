@@ -1,9 +1,9 @@
 import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { IdentityProber, SUSPECT_WAIT_MS } from "../../../../../operator/controllers/cluster/identity-prober.ts";
-import type { IdentityResult } from "../../../../../operator/etcd/identity.ts";
-import { pause } from "../../../../../operator/kube/clock.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { IdentityProber, SUSPECT_WAIT_MS } from "#/operator/controllers/cluster/identity-prober.ts";
+import type { IdentityResult } from "#/operator/etcd/identity.ts";
+import { pause } from "#/operator/kube/clock.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const TIMEOUT_MS = 4000;
 const STEP_MS = 100;

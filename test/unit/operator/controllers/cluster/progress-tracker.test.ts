@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ProgressTracker } from "../../../../../operator/controllers/cluster/progress-tracker.ts";
+import { ProgressTracker } from "#/operator/controllers/cluster/progress-tracker.ts";
 
 test("a growing count is progress, even if it has started over up to three times", () => {
   const tracker = new ProgressTracker();

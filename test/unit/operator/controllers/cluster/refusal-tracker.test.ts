@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { RefusalTracker } from "../../../../../operator/controllers/cluster/refusal-tracker.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { RefusalTracker } from "#/operator/controllers/cluster/refusal-tracker.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const STEP = { kind: "DeletePod", name: "x-1", uid: "u" } as const;
 /** A refusal, which records why a step of a reconcile was rejected, for example by the API server. */

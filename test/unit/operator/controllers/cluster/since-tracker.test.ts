@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { SinceTracker } from "../../../../../operator/controllers/cluster/since-tracker.ts";
+import { SinceTracker } from "#/operator/controllers/cluster/since-tracker.ts";
 
 test("tracks a pod from when it is first listed until it is left out", () => {
   const tracker = new SinceTracker();

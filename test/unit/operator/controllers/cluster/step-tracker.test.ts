@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { StepTracker } from "../../../../../operator/controllers/cluster/step-tracker.ts";
-import type { Decision } from "../../../../../operator/plan/cluster/decision.ts";
+import { StepTracker } from "#/operator/controllers/cluster/step-tracker.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
 
 const promote: Decision = {
   step: { kind: "Promote", memberId: "a3", ordinal: 3 },

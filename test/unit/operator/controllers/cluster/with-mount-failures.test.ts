@@ -1,9 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  MOUNT_WAIT_MS,
-  withMountFailures,
-} from "../../../../../operator/controllers/cluster/observe/with-mount-failures.ts";
-import { NOW_MS, observed, unreachable } from "../../plan/observed.ts";
+import { MOUNT_WAIT_MS, withMountFailures } from "#/operator/controllers/cluster/observe/with-mount-failures.ts";
+import { NOW_MS, observed, unreachable } from "#/test/unit/operator/plan/observed.ts";
 
 const event = (reason, note, uid = "p0") => ({ reason, note, regarding: { uid }, metadata: {} });
 const OF_DATA = event("FailedMount", 'volume "pv"');

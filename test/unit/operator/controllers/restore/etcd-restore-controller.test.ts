@@ -1,18 +1,18 @@
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { JobError } from "../../../../../operator/backup/job/job-error.ts";
-import type { JobErrorCode } from "../../../../../operator/types/jobs/job-error-code.ts";
-import { failedResult } from "../../../../../operator/backup/job/job-result.ts";
-import type { ControllerDependencies } from "../../../../../operator/controllers/controller-dependencies.ts";
-import { EtcdRestoreController } from "../../../../../operator/controllers/restore/etcd-restore-controller.ts";
-import type { EtcdRestoreSpecInput } from "../../../../../operator/types/restore/etcd-restore.ts";
+import { JobError } from "#/operator/backup/job/job-error.ts";
+import type { JobErrorCode } from "#/operator/types/jobs/job-error-code.ts";
+import { failedResult } from "#/operator/backup/job/job-result.ts";
+import type { ControllerDependencies } from "#/operator/controllers/controller-dependencies.ts";
+import { EtcdRestoreController } from "#/operator/controllers/restore/etcd-restore-controller.ts";
+import type { EtcdRestoreSpecInput } from "#/operator/types/restore/etcd-restore.ts";
 import {
   BUCKET,
   etcdBackup,
   etcdBackupStore,
   etcdCluster,
   etcdRestore,
-} from "../../../../support/operator/operator-objects.ts";
-import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
+} from "#/test/support/operator/operator-objects.ts";
+import type { JsonObject } from "#/test/support/fake-kube/json-object.ts";
 import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 const KEY = "ns/x/u/b/snapshot.db";

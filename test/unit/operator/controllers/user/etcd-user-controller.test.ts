@@ -1,22 +1,22 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { secretText, type SecretData } from "../../../../../operator/certificates/secret-data.ts";
-import { peerRequest } from "../../../../../operator/etcd/peer-request.ts";
-import { EtcdUserController } from "../../../../../operator/controllers/user/etcd-user-controller.ts";
-import type { EndpointClients, MemberTls } from "../../../../../operator/etcd/endpoint-clients.ts";
-import { enableAuth } from "../../../../../operator/etcd/authentication.ts";
-import { certificateSecretName, clusterLabels, type CertificatePurpose } from "../../../../../operator/types/names.ts";
-import { userRole } from "../../../../../operator/types/user/user-names.ts";
-import { Client } from "../../../../../server/client/client.ts";
-import { bytes } from "../../../../support/clients/etcd-client.ts";
-import type { JsonObject } from "../../../../support/fake-kube/json-object.ts";
-import { atEnd } from "../../../../support/harness/lifetime.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { secretText, type SecretData } from "#/operator/certificates/secret-data.ts";
+import { peerRequest } from "#/operator/etcd/peer-request.ts";
+import { EtcdUserController } from "#/operator/controllers/user/etcd-user-controller.ts";
+import type { EndpointClients, MemberTls } from "#/operator/etcd/endpoint-clients.ts";
+import { enableAuth } from "#/operator/etcd/authentication.ts";
+import { certificateSecretName, clusterLabels, type CertificatePurpose } from "#/operator/types/names.ts";
+import { userRole } from "#/operator/types/user/user-names.ts";
+import { Client } from "#/server/client/client.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
+import type { JsonObject } from "#/test/support/fake-kube/json-object.ts";
+import { atEnd } from "#/test/support/harness/lifetime.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import {
   clientWith,
   clusterSecrets,
   securedMember,
   type SecuredMember,
-} from "../../../../support/members/secured-member.ts";
+} from "#/test/support/members/secured-member.ts";
 import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 const ROLE = userRole("shop");

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { feedUserQueue } from "../../../../../operator/controllers/user/user-queue.ts";
-import { clusterLabels } from "../../../../../operator/types/names.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { feedUserQueue } from "#/operator/controllers/user/user-queue.ts";
+import { clusterLabels } from "#/operator/types/names.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { ControllerFixture } from "../backup/controller-fixture.ts";
 
 let fixture: ControllerFixture;

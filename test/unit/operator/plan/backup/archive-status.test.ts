@@ -4,9 +4,9 @@ import {
   archiveStatus,
   extraBackupCause,
   isWindowImminent,
-} from "../../../../../operator/plan/backup/archive-status.ts";
-import { lastClusterId } from "../../../../../operator/types/cluster/seeding-schema.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+} from "#/operator/plan/backup/archive-status.ts";
+import { lastClusterId } from "#/operator/types/cluster/seeding-schema.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { at, backupWith, observedSchedule } from "./schedules.ts";
 
 const WINDOW = { clusterID: "c1", revision: 50, recoverableFrom: at(-1000), time: at(-100) };

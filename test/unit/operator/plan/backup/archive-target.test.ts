@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { archiveTarget } from "../../../../../operator/plan/backup/archive-target.ts";
-import { etcdBackup, etcdBackupSchedule } from "../../../../support/operator/operator-objects.ts";
+import { archiveTarget } from "#/operator/plan/backup/archive-target.ts";
+import { etcdBackup, etcdBackupSchedule } from "#/test/support/operator/operator-objects.ts";
 import { at, backupWith } from "./schedules.ts";
 
 const END = { clusterID: "c1", revision: 50 };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { archivedRevision } from "../../../../../operator/plan/backup/archived-revision.ts";
-import { etcdBackupSchedule } from "../../../../support/operator/operator-objects.ts";
+import { archivedRevision } from "#/operator/plan/backup/archived-revision.ts";
+import { etcdBackupSchedule } from "#/test/support/operator/operator-objects.ts";
 
 function schedule(archive?: object, spec: object = {}, metadata: object = {}) {
   const base = etcdBackupSchedule({ archive: {}, ...spec });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { deletionStep, type DeletionObservation } from "../../../../../operator/plan/backup/backup-deletion.ts";
-import { EXACT_POLICY } from "../../../../../operator/types/backup/deletion-policy.ts";
-import { FINALIZERS, LABELS } from "../../../../../operator/types/names.ts";
-import { etcdBackup } from "../../../../support/operator/operator-objects.ts";
+import { deletionStep, type DeletionObservation } from "#/operator/plan/backup/backup-deletion.ts";
+import { EXACT_POLICY } from "#/operator/types/backup/deletion-policy.ts";
+import { FINALIZERS, LABELS } from "#/operator/types/names.ts";
+import { etcdBackup } from "#/test/support/operator/operator-objects.ts";
 
 const DELETED_MS = Date.parse("2026-01-02T03:04:05Z");
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { backupReadiness, type ClusterBackups } from "../../../../../operator/plan/backup/backup-readiness.ts";
-import type { EtcdBackup, EtcdBackupStatus } from "../../../../../operator/types/backup/etcd-backup.ts";
-import { etcdBackup, etcdBackupSchedule } from "../../../../support/operator/operator-objects.ts";
+import { backupReadiness, type ClusterBackups } from "#/operator/plan/backup/backup-readiness.ts";
+import type { EtcdBackup, EtcdBackupStatus } from "#/operator/types/backup/etcd-backup.ts";
+import { etcdBackup, etcdBackupSchedule } from "#/test/support/operator/operator-objects.ts";
 
 const atHour = (hour: number): string => `2026-11-01T${String(hour).padStart(2, "0")}:00:00Z`;
 

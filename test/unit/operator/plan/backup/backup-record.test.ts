@@ -1,10 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  pendingRecordAnnotation,
-  recordedStatus,
-  sharesSnapshot,
-} from "../../../../../operator/plan/backup/backup-record.ts";
-import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
+import { pendingRecordAnnotation, recordedStatus, sharesSnapshot } from "#/operator/plan/backup/backup-record.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
 import { backupWith } from "./schedules.ts";
 
 const conditions = [

@@ -4,7 +4,7 @@ import {
   scheduleDecision,
   type ScheduleCursorState,
   type ScheduleObservation,
-} from "../../../../../operator/plan/backup/backup-schedule.ts";
+} from "#/operator/plan/backup/backup-schedule.ts";
 
 const at = (text: string): number => Date.parse(`2026-11-01T${text}Z`);
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { backupSource } from "../../../../../operator/plan/backup/backup-source.ts";
-import type { MemberStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
+import { backupSource } from "#/operator/plan/backup/backup-source.ts";
+import type { MemberStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
 
 const survivor: MemberStatus = { name: "x-2", phase: "Running", healthy: false };
 const lost: MemberStatus = {

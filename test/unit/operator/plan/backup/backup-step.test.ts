@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { backupStep } from "../../../../../operator/plan/backup/backup-step.ts";
-import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
+import { backupStep } from "#/operator/plan/backup/backup-step.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
 import { NOW_MS } from "../observed.ts";
 import { at, backupWith } from "./schedules.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { finishedBackup } from "../../../../../operator/plan/backup/finished-backup.ts";
+import { finishedBackup } from "#/operator/plan/backup/finished-backup.ts";
 
 test.each([
   ["is verified", "Verified", {}, "Verified"],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { fetchSpace, spaceProblem, uploadSpace } from "../../../../../operator/plan/backup/job-space.ts";
-import { etcdBackup, etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { fetchSpace, spaceProblem, uploadSpace } from "#/operator/plan/backup/job-space.ts";
+import { etcdBackup, etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const GIB = 2 ** 30;
 const resources = { limits: { "ephemeral-storage": "3Gi" } };

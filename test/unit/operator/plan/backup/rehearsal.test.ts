@@ -5,7 +5,7 @@ import {
   isRehearsalDue,
   jobReport,
   pendingReport,
-} from "../../../../../operator/plan/backup/rehearsal.ts";
+} from "#/operator/plan/backup/rehearsal.ts";
 import { NOW_MS } from "../observed.ts";
 import { at, backupWith, observedSchedule } from "./schedules.ts";
 

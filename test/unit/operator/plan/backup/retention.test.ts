@@ -6,7 +6,7 @@ import {
   retainedExceptions,
   type FinishedBackup,
   type Retention,
-} from "../../../../../operator/plan/backup/retention.ts";
+} from "#/operator/plan/backup/retention.ts";
 
 const HOUR_MS = 3_600_000;
 const NOW_MS = 1000 * HOUR_MS;

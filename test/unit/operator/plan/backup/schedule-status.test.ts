@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { scheduleStatus } from "../../../../../operator/plan/backup/schedule-status.ts";
+import { scheduleStatus } from "#/operator/plan/backup/schedule-status.ts";
 import { at, backupWith, observedSchedule } from "./schedules.ts";
 
 test.each([

@@ -1,5 +1,5 @@
-import { timestamp } from "../../../../../operator/types/condition.ts";
-import { etcdBackup, etcdBackupSchedule } from "../../../../support/operator/operator-objects.ts";
+import { timestamp } from "#/operator/types/condition.ts";
+import { etcdBackup, etcdBackupSchedule } from "#/test/support/operator/operator-objects.ts";
 import { NOW_MS } from "../observed.ts";
 
 /** Returns the timestamp at this many seconds from the time of the observation. */

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { waitingSince } from "../../../../../operator/plan/backup/status-message.ts";
-import { followRestore } from "../../../../../operator/plan/restore/follow-restore.ts";
-import { progressStatus } from "../../../../../operator/plan/restore/restore-status.ts";
-import { etcdCluster, etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { waitingSince } from "#/operator/plan/backup/status-message.ts";
+import { followRestore } from "#/operator/plan/restore/follow-restore.ts";
+import { progressStatus } from "#/operator/plan/restore/restore-status.ts";
+import { etcdCluster, etcdRestore } from "#/test/support/operator/operator-objects.ts";
 
 const NOW_MS = Date.parse("2026-01-02T03:04:05Z");
 

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { backupStep, type BackupObservation } from "../../../../../operator/plan/backup/backup-step.ts";
-import type { JobOutcome } from "../../../../../operator/plan/backup/job-outcome.ts";
-import { volumeSource, type MemberVolume } from "../../../../../operator/plan/backup/volume-source.ts";
-import type { EtcdBackup } from "../../../../../operator/types/backup/etcd-backup.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { backupStep, type BackupObservation } from "#/operator/plan/backup/backup-step.ts";
+import type { JobOutcome } from "#/operator/plan/backup/job-outcome.ts";
+import { volumeSource, type MemberVolume } from "#/operator/plan/backup/volume-source.ts";
+import type { EtcdBackup } from "#/operator/types/backup/etcd-backup.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const cluster = { ...etcdCluster(), status: { clusterID: "c0de" } };
 const backup = {

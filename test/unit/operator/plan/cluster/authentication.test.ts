@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import type { Authentication, Observation } from "../../../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
-import type { TlsMode } from "../../../../../operator/types/cluster-spec/tls-schema.ts";
-import { describeDecision } from "../../../../simulation/operator/plan-runner.ts";
+import type { Authentication, Observation } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import type { TlsMode } from "#/operator/types/cluster-spec/tls-schema.ts";
+import { describeDecision } from "#/test/simulation/operator/plan-runner.ts";
 import { observed, pod, unreachable } from "../observed.ts";
 
 function withAuth(auth: Partial<Authentication>, mode: TlsMode = "Required", overrides: Partial<Observation> = {}) {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readyPodsToKeep, readyPodsToKeepForDamage } from "../../../../../operator/plan/cluster/disruption.ts";
+import { readyPodsToKeep, readyPodsToKeepForDamage } from "#/operator/plan/cluster/disruption.ts";
 import { learnerAt, observed, pod, running, unreachable, voter } from "../observed.ts";
 
 const ordinals = (size: number): readonly number[] => Array.from({ length: size }, (_, ordinal) => ordinal);

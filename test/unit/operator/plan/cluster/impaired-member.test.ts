@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { plan } from "../../../../../operator/plan/plan.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { NOW_MS, observed, pod, running } from "../observed.ts";
 
 const process = running(1, { healthy: false, impairment: "NoLeader" });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { nodeProblem } from "../../../../../operator/plan/cluster/node-problem.ts";
-import { mountFailureMessage } from "../../../../../operator/plan/cluster/volume-problem.ts";
-import type { Observation, Pod } from "../../../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
-import type { RunningMember } from "../../../../../operator/types/cluster/running-member.ts";
-import { timestamp } from "../../../../../operator/types/condition.ts";
+import { nodeProblem } from "#/operator/plan/cluster/node-problem.ts";
+import { mountFailureMessage } from "#/operator/plan/cluster/volume-problem.ts";
+import type { Observation, Pod } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import type { RunningMember } from "#/operator/types/cluster/running-member.ts";
+import { timestamp } from "#/operator/types/condition.ts";
 import { claim, learnerAt, observed, pod, running, unreachable, voter, waiting } from "../observed.ts";
 
 const damage = [{ file: "1.val", reason: "corrupt" }];

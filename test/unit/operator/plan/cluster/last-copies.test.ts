@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { lastCopies } from "../../../../../operator/plan/cluster/last-copies.ts";
-import type { Observation } from "../../../../../operator/plan/cluster/observation.ts";
-import type { ObservedNode } from "../../../../../operator/plan/cluster/observed-node.ts";
+import { lastCopies } from "#/operator/plan/cluster/last-copies.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
+import type { ObservedNode } from "#/operator/plan/cluster/observed-node.ts";
 import { claim, learnerAt, observed, pod, replacing, voter } from "../observed.ts";
 
 const node = (name: string): ObservedNode => ({ name, state: "Ready" });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { restartForLogin } from "../../../../../operator/plan/cluster/login-required.ts";
+import { restartForLogin } from "#/operator/plan/cluster/login-required.ts";
 import { observed, pod, running } from "../observed.ts";
 
 const locked = (ordinal, healthy = true) => ({ kind: "LoginRequired", memberId: `m${ordinal}`, healthy });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { memberDamage } from "../../../../../operator/plan/cluster/member-damage.ts";
+import { memberDamage } from "#/operator/plan/cluster/member-damage.ts";
 import { learnerAt, observed, pod, running, unreachable, voter, waiting } from "../observed.ts";
 
 const RECORDED = { since: "2026-01-01T00:00:00Z", findings: [{ file: "f", reason: "r" }] };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isHealthy, isOutOfReach, unhealthyPodMessage } from "../../../../../operator/plan/cluster/member-pod.ts";
+import { isHealthy, isOutOfReach, unhealthyPodMessage } from "#/operator/plan/cluster/member-pod.ts";
 import { claim, observed, pod, running, unreachable, voter, waiting } from "../observed.ts";
 
 const STARTING = { kind: "Starting" };

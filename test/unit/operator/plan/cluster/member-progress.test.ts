@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import type { Observation, Pod } from "../../../../../operator/plan/cluster/observation.ts";
-import type { Operation } from "../../../../../operator/plan/cluster/operation.ts";
-import { memberTable } from "../../../../../operator/plan/cluster/status/member-table.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
-import type { MemberStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
+import type { Observation, Pod } from "#/operator/plan/cluster/observation.ts";
+import type { Operation } from "#/operator/plan/cluster/operation.ts";
+import { memberTable } from "#/operator/plan/cluster/status/member-table.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import type { MemberStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
 import { NOW_MS, observed, pod, running } from "../observed.ts";
 
 const LONG_AGO_MS = NOW_MS - 3 * 3_600_000;

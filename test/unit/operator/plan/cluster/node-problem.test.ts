@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { nodeProblem } from "../../../../../operator/plan/cluster/node-problem.ts";
+import { nodeProblem } from "#/operator/plan/cluster/node-problem.ts";
 import { claim, NOW_MS, observed, running, unreachable } from "../observed.ts";
 
 const STUCK = unreachable(0, { terminating: true, sinceMs: NOW_MS - 90_000, node: { name: "n", state: "Unknown" } });

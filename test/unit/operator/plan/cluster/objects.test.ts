@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { clusterConditions } from "../../../../../operator/plan/cluster/status/cluster-conditions.ts";
-import type { ClusterObject, Observation } from "../../../../../operator/plan/cluster/observation.ts";
-import { applyObjectsFirst } from "../../../../../operator/plan/cluster/objects.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
-import { refusalKey } from "../../../../../operator/plan/cluster/refusal-backoff.ts";
-import type { Refusal } from "../../../../../operator/plan/cluster/refusal.ts";
-import type { Step } from "../../../../../operator/plan/cluster/step.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import type { ClusterObject, Observation } from "#/operator/plan/cluster/observation.ts";
+import { applyObjectsFirst } from "#/operator/plan/cluster/objects.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { refusalKey } from "#/operator/plan/cluster/refusal-backoff.ts";
+import type { Refusal } from "#/operator/plan/cluster/refusal.ts";
+import type { Step } from "#/operator/plan/cluster/step.ts";
 import { NOW_MS, observed, voter } from "../observed.ts";
 
 const service = (state: ClusterObject["state"]): ClusterObject => ({ kind: "Service", name: "x-client", state });

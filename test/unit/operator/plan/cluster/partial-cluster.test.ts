@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { clusterConditions } from "../../../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { memberTable } from "../../../../../operator/plan/cluster/status/member-table.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { memberTable } from "#/operator/plan/cluster/status/member-table.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../observed.ts";
 
 const DAMAGE = [{ file: "f", reason: "r" }];

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { backupReadiness } from "../../../../../operator/plan/backup/backup-readiness.ts";
-import { clusterStatus } from "../../../../../operator/plan/cluster/status/cluster-status.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { backupReadiness } from "#/operator/plan/backup/backup-readiness.ts";
+import { clusterStatus } from "#/operator/plan/cluster/status/cluster-status.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 import { observed, pod, running, unreachable } from "../observed.ts";
 
 test.each([

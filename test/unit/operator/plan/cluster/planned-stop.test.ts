@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isResuming, plannedStop } from "../../../../../operator/plan/cluster/planned-stop.ts";
+import { isResuming, plannedStop } from "#/operator/plan/cluster/planned-stop.ts";
 import { NOW_MS, observed, pod, unreachable } from "../observed.ts";
 
 const ROLLOUT = { type: "Rollout", phase: "DeletePod", target: "x-0", startedMs: NOW_MS, attempt: 1 };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { hasQuorum, hasServingQuorum, keepsQuorumWithOneMore } from "../../../../../operator/plan/cluster/quorum.ts";
-import { unconfirmedQuorum } from "../../../../../operator/plan/cluster/unconfirmed-quorum.ts";
+import { hasQuorum, hasServingQuorum, keepsQuorumWithOneMore } from "#/operator/plan/cluster/quorum.ts";
+import { unconfirmedQuorum } from "#/operator/plan/cluster/unconfirmed-quorum.ts";
 import { learnerAt, observed, pod, running, unreachable, voter } from "../observed.ts";
 import { partner } from "./partner/sites.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isBackingOff, refusalKey, seriousRefusals } from "../../../../../operator/plan/cluster/refusal-backoff.ts";
+import { isBackingOff, refusalKey, seriousRefusals } from "#/operator/plan/cluster/refusal-backoff.ts";
 import { NOW_MS, observed } from "../observed.ts";
 
 test.each(["DeleteClaim", "MarkClaim"])("a refused %s delays that step only for the same claim", (kind) => {

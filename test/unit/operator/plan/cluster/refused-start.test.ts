@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { Pod } from "../../../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
+import type { Pod } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { claim, NOW_MS, observed, pod } from "../observed.ts";
 
 const ROLLOUT = { type: "Rollout", phase: "DeletePod", target: "x-0", startedMs: NOW_MS, attempt: 1 } as const;

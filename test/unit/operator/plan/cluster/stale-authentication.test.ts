@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { plan } from "../../../../../operator/plan/plan.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { observed } from "../observed.ts";
 
 test.each([

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { awaitMembers, steadyState } from "../../../../../operator/plan/cluster/steady-state.ts";
+import { awaitMembers, steadyState } from "#/operator/plan/cluster/steady-state.ts";
 import { claim, observed, pod, unreachable, voter } from "../observed.ts";
 
 const decide = (observation) => awaitMembers(observation) ?? steadyState(observation);

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { quorumLostAt } from "../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { clusterConditions } from "../../../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
+import { quorumLostAt } from "#/operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { NOW_MS, observed, pod, running, unreachable, waiting, restoreRequested } from "../observed.ts";
 
 const cutOff = (ordinal, overrides = {}) => unreachable(ordinal, { ready: true, ...overrides });

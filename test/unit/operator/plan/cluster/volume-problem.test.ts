@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { unhealthyPodMessage } from "../../../../../operator/plan/cluster/member-pod.ts";
-import { keepDiskAdvice } from "../../../../../operator/plan/cluster/volume-problem.ts";
-import { plan } from "../../../../../operator/plan/plan.ts";
+import { unhealthyPodMessage } from "#/operator/plan/cluster/member-pod.ts";
+import { keepDiskAdvice } from "#/operator/plan/cluster/volume-problem.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import { claim, observed, pod, running, unreachable, voter } from "../observed.ts";
 
 test.each([

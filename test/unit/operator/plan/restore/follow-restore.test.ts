@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { followRestore } from "../../../../../operator/plan/restore/follow-restore.ts";
-import { progressStatus } from "../../../../../operator/plan/restore/restore-status.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { followRestore } from "#/operator/plan/restore/follow-restore.ts";
+import { progressStatus } from "#/operator/plan/restore/restore-status.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 test("a restore retries for an hour from its first failure, across Jobs", () => {
   const restore = { metadata: {}, spec: {}, status: {} };

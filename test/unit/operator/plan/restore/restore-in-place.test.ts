@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { snapshot } from "../observed.ts";
-import { restoreInPlace } from "../../../../../operator/plan/restore/restore-in-place.ts";
-import type { RestoreObservation } from "../../../../../operator/plan/restore/restore-progress.ts";
-import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
-import { incarnationAfterRestore } from "../../../../../operator/types/cluster/incarnation.ts";
-import type { EtcdRestore } from "../../../../../operator/types/restore/etcd-restore.ts";
-import { etcdCluster, etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { restoreInPlace } from "#/operator/plan/restore/restore-in-place.ts";
+import type { RestoreObservation } from "#/operator/plan/restore/restore-progress.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import { incarnationAfterRestore } from "#/operator/types/cluster/incarnation.ts";
+import type { EtcdRestore } from "#/operator/types/restore/etcd-restore.ts";
+import { etcdCluster, etcdRestore } from "#/test/support/operator/operator-objects.ts";
 
 /** Returns an in-place restore from a snapshot of one of the cluster's own members, with or without a quorum. */
 function observation(hasQuorum: boolean): RestoreObservation {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { restoreSource } from "../../../../../operator/plan/restore/restore-source.ts";
-import { etcdBackup, etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { restoreSource } from "#/operator/plan/restore/restore-source.ts";
+import { etcdBackup, etcdRestore } from "#/test/support/operator/operator-objects.ts";
 
 test.each([
   ["b", "x-1", "x-1"],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { skippedStatus } from "../../../../../operator/plan/restore/restore-status.ts";
-import { etcdRestore } from "../../../../support/operator/operator-objects.ts";
+import { skippedStatus } from "#/operator/plan/restore/restore-status.ts";
+import { etcdRestore } from "#/test/support/operator/operator-objects.ts";
 
 test("a skipped restore counts as complete, and says how to restore again", () => {
   expect(skippedStatus(etcdRestore({ inPlace: true }), 0)).toMatchObject({

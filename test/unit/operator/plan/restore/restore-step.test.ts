@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { restoreStep } from "../../../../../operator/plan/restore/restore-step.ts";
+import { restoreStep } from "#/operator/plan/restore/restore-step.ts";
 
 /** Returns the step of the restore r, whose cluster x has this metadata and has not begun to fetch the snapshot. */
 function nextStep(spec, status, metadata = {}, completedRestores = []) {

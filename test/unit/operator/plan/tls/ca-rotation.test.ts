@@ -5,12 +5,8 @@ import {
   isAnnouncementComplete,
   trustBundle,
   trustsCurrentCAs,
-} from "../../../../../operator/plan/tls/ca-rotation.ts";
-import {
-  CA_INTRODUCTION_MS,
-  DAY_MS,
-  MIN_REMAINING_VALIDITY_MS,
-} from "../../../../../operator/plan/tls/certificate-lifetime.ts";
+} from "#/operator/plan/tls/ca-rotation.ts";
+import { CA_INTRODUCTION_MS, DAY_MS, MIN_REMAINING_VALIDITY_MS } from "#/operator/plan/tls/certificate-lifetime.ts";
 
 /** The lifetime of a certificate, and the tolerated clock skew in both directions. */
 const LAST_USE_MS = 365 * DAY_MS + 7_200_000;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { fromStandby, NO_PASSWORD } from "../../../../../operator/plan/user/from-standby.ts";
-import { userDeletionStep } from "../../../../../operator/plan/user/user-deletion.ts";
-import { userStep } from "../../../../../operator/plan/user/user-step.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { fromStandby, NO_PASSWORD } from "#/operator/plan/user/from-standby.ts";
+import { userDeletionStep } from "#/operator/plan/user/user-deletion.ts";
+import { userStep } from "#/operator/plan/user/user-step.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 
 const RECORD = { clusterUID: "uid-of-x", generation: 1, password: "first" };
 const ROLE = "kvorum.io/etcduser/shop";

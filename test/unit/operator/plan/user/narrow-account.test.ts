@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { narrowAccount } from "../../../../../operator/plan/user/narrow-account.ts";
+import { narrowAccount } from "#/operator/plan/user/narrow-account.ts";
 
 const KEYS = ["00", "61", "6100", "6161", "62", "6200", "63"];
 const permission = fc

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { accountChanges } from "../../../../../operator/plan/user/account-changes.ts";
-import { chooseUserOwner } from "../../../../../operator/plan/user/choose-user-owner.ts";
-import { userDeletionStep } from "../../../../../operator/plan/user/user-deletion.ts";
-import { userStatus } from "../../../../../operator/plan/user/user-status.ts";
-import { userStep, type UserObservation } from "../../../../../operator/plan/user/user-step.ts";
-import type { EtcdCluster } from "../../../../../operator/types/cluster/etcd-cluster.ts";
-import type { EtcdUser } from "../../../../../operator/types/user/etcd-user.ts";
-import type { AccountChange, KeyPermission, UserAccount } from "../../../../../operator/types/user/user-account.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { accountChanges } from "#/operator/plan/user/account-changes.ts";
+import { chooseUserOwner } from "#/operator/plan/user/choose-user-owner.ts";
+import { userDeletionStep } from "#/operator/plan/user/user-deletion.ts";
+import { userStatus } from "#/operator/plan/user/user-status.ts";
+import { userStep, type UserObservation } from "#/operator/plan/user/user-step.ts";
+import type { EtcdCluster } from "#/operator/types/cluster/etcd-cluster.ts";
+import type { EtcdUser } from "#/operator/types/user/etcd-user.ts";
+import type { AccountChange, KeyPermission, UserAccount } from "#/operator/types/user/user-account.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { NOW_MS } from "../observed.ts";
 
 const ROLE = "kvorum.io/etcduser/shop";

@@ -1,8 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { podNamespace } from "../../../../../operator/plugin/kubectl/kubectl-context.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { podNamespace } from "#/operator/plugin/kubectl/kubectl-context.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("in a pod with a service account, the default namespace is POD_NAMESPACE or the account's", () => {
   const [account, inPod] = [tempFolder(), { KUBERNETES_SERVICE_HOST: "api.test", KUBERNETES_SERVICE_PORT: "443" }];

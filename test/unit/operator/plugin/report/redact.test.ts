@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { damageMessage } from "../../../../../operator/plan/cluster/status/damage-condition.ts";
-import { DamageError, printableKey } from "../../../../../server/lib/ports/damage-error.ts";
-import { redactedLog, redactedMetrics, redactedObject } from "../../../../../operator/plugin/report/redact.ts";
+import { damageMessage } from "#/operator/plan/cluster/status/damage-condition.ts";
+import { DamageError, printableKey } from "#/server/lib/ports/damage-error.ts";
+import { redactedLog, redactedMetrics, redactedObject } from "#/operator/plugin/report/redact.ts";
 
 test("a log keeps its messages, numbers, IDs and stack frames, and no other text", () => {
   const entry = { msg: "slow", took: "2ms", "local-member-id": "8e9e", index: 7 };

@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { beforeEach, describe, expect, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
-import { issueSecret } from "../../../../../operator/certificates/issue-secret.ts";
-import { secretData, secretText } from "../../../../../operator/certificates/secret-data.ts";
-import { networkPolicy } from "../../../../../operator/resources/network/network-policy.ts";
-import { caCertificate } from "../../../../../operator/resources/tls/cluster-certificates.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { secretData, secretText } from "#/operator/certificates/secret-data.ts";
+import { networkPolicy } from "#/operator/resources/network/network-policy.ts";
+import { caCertificate } from "#/operator/resources/tls/cluster-certificates.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();

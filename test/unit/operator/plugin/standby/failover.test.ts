@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { BUCKET, etcdBackupStore } from "../../../../support/operator/operator-objects.ts";
+import { BUCKET, etcdBackupStore } from "#/test/support/operator/operator-objects.ts";
 import { condition, QUOTA_BYTES, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { west } = useTwoContexts();

@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { BUCKET, etcdBackupStore } from "../../../../support/operator/operator-objects.ts";
+import { BUCKET, etcdBackupStore } from "#/test/support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();

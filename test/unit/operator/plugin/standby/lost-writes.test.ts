@@ -4,7 +4,7 @@ import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 /** The revision in the metrics of each member that responds. */
 const revisions = vi.hoisted(() => new Map<string, number>());
 
-vi.mock(import("../../../../../operator/plugin/members/member-metrics.ts"), async (original) => ({
+vi.mock(import("#/operator/plugin/members/member-metrics.ts"), async (original) => ({
   ...(await original()),
   scrapeMembers: (_session, pods) => {
     const names = pods.map(({ metadata }) => metadata.name).filter((name) => revisions.has(name));

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { BUCKET, etcdBackupStore, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { BUCKET, etcdBackupStore, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();

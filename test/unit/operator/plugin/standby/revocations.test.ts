@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();

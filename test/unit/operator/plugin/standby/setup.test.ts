@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
-import { issueSecret } from "../../../../../operator/certificates/issue-secret.ts";
-import { validateProvidedCA } from "../../../../../operator/certificates/provided-ca.ts";
-import { secretData, secretText } from "../../../../../operator/certificates/secret-data.ts";
-import { caCertificate } from "../../../../../operator/resources/tls/cluster-certificates.ts";
-import { etcdCluster, etcdUser } from "../../../../support/operator/operator-objects.ts";
+import { issueSecret } from "#/operator/certificates/issue-secret.ts";
+import { validateProvidedCA } from "#/operator/certificates/provided-ca.ts";
+import { secretData, secretText } from "#/operator/certificates/secret-data.ts";
+import { caCertificate } from "#/operator/resources/tls/cluster-certificates.ts";
+import { etcdCluster, etcdUser } from "#/test/support/operator/operator-objects.ts";
 import { condition, run, SERVING, useTwoContexts } from "./two-contexts.ts";
 
 const { east, west } = useTwoContexts();

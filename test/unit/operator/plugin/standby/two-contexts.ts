@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { Readable, Writable } from "node:stream";
 import { afterEach, beforeEach, vi } from "vitest";
 import { stringify } from "yaml";
-import { pluginMain } from "../../../../../operator/plugin/plugin-command.ts";
-import { memberSelector } from "../../../../../operator/types/names.ts";
-import { StoredObjects } from "../../../../simulation/operator/controllers/stored-objects.ts";
-import { FakeKube } from "../../../../support/fake-kube/fake-kube.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { pluginMain } from "#/operator/plugin/plugin-command.ts";
+import { memberSelector } from "#/operator/types/names.ts";
+import { StoredObjects } from "#/test/simulation/operator/controllers/stored-objects.ts";
+import { FakeKube } from "#/test/support/fake-kube/fake-kube.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 export const condition = (type, status, reason, message = `the message of ${reason}`) => ({
   type,

@@ -1,9 +1,9 @@
 import { Command } from "commander";
 import { expect, test, vi } from "vitest";
-import { addTop } from "../../../../../operator/plugin/commands/top.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { addTop } from "#/operator/plugin/commands/top.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
-vi.mock("../../../../../operator/plugin/members/member-metrics.ts", () => ({
+vi.mock("#/operator/plugin/members/member-metrics.ts", () => ({
   scrapeMembers: async () => ({
     texts: new Map([["x-0", 'kvorum_tenant_limit{prefix="/a/",limit="keys"} 5\n']]),
     failures: [],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { limitTable } from "../../../../../operator/plugin/top/limit-table.ts";
-import { limitsOfPrefix, limitUsage } from "../../../../../operator/plugin/top/limit-usage.ts";
+import { limitTable } from "#/operator/plugin/top/limit-table.ts";
+import { limitsOfPrefix, limitUsage } from "#/operator/plugin/top/limit-usage.ts";
 
 const metrics = (bytes: number, requests: number, refused: number): string => `
 kvorum_tenant_bytes{prefix="/t/a/"} ${bytes}

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { PrefixCounter } from "../../../../../operator/plugin/top/prefix-counter.ts";
+import { PrefixCounter } from "#/operator/plugin/top/prefix-counter.ts";
 
 test.each([
   ["/registry/pods/team/app", "", 2, "/registry/pods/"],

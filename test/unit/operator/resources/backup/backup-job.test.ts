@@ -1,16 +1,10 @@
 import { expect, test } from "vitest";
-import { JobExit } from "../../../../../operator/backup/job/job-result.ts";
-import { backupJob } from "../../../../../operator/resources/backup/backup-job.ts";
-import type { BackupTask } from "../../../../../operator/resources/jobs/backup-commands.ts";
-import { LABELS, memberSelector } from "../../../../../operator/types/names.ts";
-import {
-  BUCKET,
-  etcdBackup,
-  etcdBackupStore,
-  etcdCluster,
-  VOLUME,
-} from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { JobExit } from "#/operator/backup/job/job-result.ts";
+import { backupJob } from "#/operator/resources/backup/backup-job.ts";
+import type { BackupTask } from "#/operator/resources/jobs/backup-commands.ts";
+import { LABELS, memberSelector } from "#/operator/types/names.ts";
+import { BUCKET, etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const UPLOAD: BackupTask = {
   purpose: "upload",

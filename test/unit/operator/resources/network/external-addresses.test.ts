@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { externalAddresses } from "../../../../../operator/resources/network/external-addresses.ts";
+import { externalAddresses } from "#/operator/resources/network/external-addresses.ts";
 
 const ports = [{ port: 2379, nodePort: 31_234 }];
 const pods = ["192.0.2.2", "192.0.2.1", "192.0.2.2", "", undefined].map((hostIP) => ({

@@ -3,7 +3,7 @@ import {
   memberEndpointsEntry,
   ordinalsToPublish,
   publishedOrdinals,
-} from "../../../../../operator/resources/network/member-endpoints.ts";
+} from "#/operator/resources/network/member-endpoints.ts";
 
 test.each([
   ["a new cluster lists its planned members", [], [0, 1, 2], [], [0, 1, 2]],

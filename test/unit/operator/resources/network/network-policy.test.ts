@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { backupJob } from "../../../../../operator/resources/backup/backup-job.ts";
-import type { Labels, NetworkPolicy } from "../../../../../operator/resources/kubernetes-objects.ts";
-import { networkPolicy } from "../../../../../operator/resources/network/network-policy.ts";
-import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
-import { allowsIngress, type Caller } from "../../../../support/kubernetes/network-policy.ts";
+import { backupJob } from "#/operator/resources/backup/backup-job.ts";
+import type { Labels, NetworkPolicy } from "#/operator/resources/kubernetes-objects.ts";
+import { networkPolicy } from "#/operator/resources/network/network-policy.ts";
+import { podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { etcdBackup, etcdBackupStore, etcdCluster, VOLUME } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
+import { allowsIngress, type Caller } from "#/test/support/kubernetes/network-policy.ts";
 
 const OPERATOR_NAMESPACE = "kvorum-system";
 

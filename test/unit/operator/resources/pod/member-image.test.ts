@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { memberImage } from "../../../../../operator/resources/pod/member-image.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { memberImage } from "#/operator/resources/pod/member-image.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const DIGEST = `sha256:${"a".repeat(64)}`;
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { nodeFailureTolerations } from "../../../../../operator/resources/pod/node-failure-tolerations.ts";
+import { nodeFailureTolerations } from "#/operator/resources/pod/node-failure-tolerations.ts";
 
 test("a pod without data leaves a failed node soon, even if the members stay there forever", () => {
   const unreachable = { key: "node.kubernetes.io/unreachable", operator: "Exists", effect: "NoExecute" } as const;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { memberPlacement } from "../../../../../operator/resources/pod/placement.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { memberSelector } from "../../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { memberPlacement } from "#/operator/resources/pod/placement.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { memberSelector } from "#/operator/types/names.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const placementOf = (scheduling: EtcdClusterSpecInput["scheduling"] = {}) =>
   memberPlacement("x", etcdCluster({ scheduling }).spec.scheduling);

@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { backupJob } from "../../../../../operator/resources/backup/backup-job.ts";
-import { rehearsalJob } from "../../../../../operator/resources/backup/rehearsal-job.ts";
-import { podSecurity } from "../../../../../operator/resources/pod/pod-security.ts";
-import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
-import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
-import { templateChange } from "../../../../../operator/resources/workload/template-change.ts";
-import { ENV } from "../../../../../operator/types/cluster-spec/env-schema.ts";
-import { LAUNCHER_ENVIRONMENT } from "../../../../../tools/build/launcher.ts";
-import { everyJob } from "../../../../support/operator/operator-jobs.ts";
+import { backupJob } from "#/operator/resources/backup/backup-job.ts";
+import { rehearsalJob } from "#/operator/resources/backup/rehearsal-job.ts";
+import { podSecurity } from "#/operator/resources/pod/pod-security.ts";
+import { podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import { templateChange } from "#/operator/resources/workload/template-change.ts";
+import { ENV } from "#/operator/types/cluster-spec/env-schema.ts";
+import { LAUNCHER_ENVIRONMENT } from "#/tools/build/launcher.ts";
+import { everyJob } from "#/test/support/operator/operator-jobs.ts";
 import {
   BUCKET,
   etcdBackup,
@@ -15,8 +15,8 @@ import {
   etcdBackupStore,
   etcdCluster,
   VOLUME,
-} from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+} from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution";
 const PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution";

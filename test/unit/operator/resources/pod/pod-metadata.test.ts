@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
-import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
-import { templateChange } from "../../../../../operator/resources/workload/template-change.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { ANNOTATIONS, LABELS } from "../../../../../operator/types/names.ts";
-import { everyJob } from "../../../../support/operator/operator-jobs.ts";
-import { BUCKET, etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import { templateChange } from "#/operator/resources/workload/template-change.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { ANNOTATIONS, LABELS } from "#/operator/types/names.ts";
+import { everyJob } from "#/test/support/operator/operator-jobs.ts";
+import { BUCKET, etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const podMetadata = { labels: { team: "shop" }, annotations: { "linkerd.io/inject": "disabled" } };
 const nodeAffinity = {

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { belongsToCluster, podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
-import { isFromTemplate } from "../../../../../operator/resources/workload/template-hash.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { ANNOTATIONS } from "../../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { belongsToCluster, podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import { isFromTemplate } from "#/operator/resources/workload/template-hash.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { ANNOTATIONS } from "#/operator/types/names.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const templateOf = (spec: EtcdClusterSpecInput = {}) => podTemplate(etcdCluster(spec), PLATFORM);
 const hashOf = (spec: EtcdClusterSpecInput = {}): string | undefined =>

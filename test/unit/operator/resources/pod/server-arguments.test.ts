@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { quotaBytes, serverArguments } from "../../../../../operator/resources/pod/server-arguments.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { loadConfig } from "../../../../../server/process/config/load-config.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { quotaBytes, serverArguments } from "#/operator/resources/pod/server-arguments.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { loadConfig } from "#/server/process/config/load-config.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const GiB = 2 ** 30;
 const argumentsOf = (spec: EtcdClusterSpecInput): readonly string[] => serverArguments(etcdCluster(spec).spec);

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { memberClaim } from "../../../../../operator/resources/storage/member-claim.ts";
-import { restoreJob } from "../../../../../operator/resources/restore/restore-job.ts";
-import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { LABELS, memberSelector } from "../../../../../operator/types/names.ts";
-import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { memberClaim } from "#/operator/resources/storage/member-claim.ts";
+import { restoreJob } from "#/operator/resources/restore/restore-job.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { LABELS, memberSelector } from "#/operator/types/names.ts";
+import { BUCKET, etcdBackupStore, etcdCluster, VOLUME } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const SNAPSHOT = { store: etcdBackupStore(BUCKET), key: "team/a.db", sha256: "0".repeat(64) };
 const jobOf = (spec: EtcdClusterSpecInput = {}, source = SNAPSHOT) => restoreJob(etcdCluster(spec), source, PLATFORM);

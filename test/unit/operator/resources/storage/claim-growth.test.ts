@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { claimGrowth } from "../../../../../operator/resources/storage/claim-growth.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { claimGrowth } from "#/operator/resources/storage/claim-growth.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const claimOf = (storage: string) => ({ spec: { resources: { requests: { storage } } } });
 

@@ -1,13 +1,13 @@
 import { array, assert, constantFrom, nat, property, tuple } from "fast-check";
 import { expect, test } from "vitest";
-import { commonTlsMode, nextTlsMode, podTlsMode } from "../../../../../operator/resources/tls/tls-mode.ts";
-import { podTemplate } from "../../../../../operator/resources/pod/pod-template.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import type { EtcdClusterStatus } from "../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import type { TlsMode } from "../../../../../operator/types/cluster-spec/tls-schema.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
-import { effectiveSettings } from "../../../../../operator/types/cluster/effective-settings.ts";
+import { commonTlsMode, nextTlsMode, podTlsMode } from "#/operator/resources/tls/tls-mode.ts";
+import { podTemplate } from "#/operator/resources/pod/pod-template.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import type { EtcdClusterStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
+import type { TlsMode } from "#/operator/types/cluster-spec/tls-schema.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
+import { effectiveSettings } from "#/operator/types/cluster/effective-settings.ts";
 
 const mode = constantFrom<TlsMode>("Disabled", "Optional", "Required");
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { podDisruptionBudget } from "../../../../../operator/resources/workload/pod-disruption-budget.ts";
-import { memberSelector } from "../../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { podDisruptionBudget } from "#/operator/resources/workload/pod-disruption-budget.ts";
+import { memberSelector } from "#/operator/types/names.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 test("unhealthy pods can always be evicted if no pod has to stay ready", () => {
   const strictCluster = etcdCluster({ disruption: { unhealthyPodEvictionPolicy: "IfHealthyBudget" } });

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { LABELS, memberSelector } from "../../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { LABELS, memberSelector } from "#/operator/types/names.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const buildStatefulSet = (spec: EtcdClusterSpecInput = {}, claimSize?: string) =>
   statefulSet(etcdCluster(spec), PLATFORM, {

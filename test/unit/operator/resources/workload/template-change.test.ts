@@ -1,13 +1,10 @@
 import { expect, test } from "vitest";
-import { statefulSet } from "../../../../../operator/resources/workload/stateful-set.ts";
-import { quotaFromCommand } from "../../../../../operator/resources/pod/server-arguments.ts";
-import {
-  type ExistingStatefulSet,
-  templateChange,
-} from "../../../../../operator/resources/workload/template-change.ts";
-import type { EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
-import { PLATFORM } from "../../../../support/operator/operator-platform.ts";
+import { statefulSet } from "#/operator/resources/workload/stateful-set.ts";
+import { quotaFromCommand } from "#/operator/resources/pod/server-arguments.ts";
+import { type ExistingStatefulSet, templateChange } from "#/operator/resources/workload/template-change.ts";
+import type { EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { PLATFORM } from "#/test/support/operator/operator-platform.ts";
 
 const GiB = 2 ** 30;
 const UPGRADED_PLATFORM = { ...PLATFORM, image: "localhost/kvorum:new" };

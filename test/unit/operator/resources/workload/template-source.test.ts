@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { matchesTemplateSource, templateSource } from "../../../../../operator/resources/workload/template-source.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { matchesTemplateSource, templateSource } from "#/operator/resources/workload/template-source.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const original = etcdCluster();
 const withSpec = (spec: Parameters<typeof etcdCluster>[0]) => {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { manifestKey, parseSnapshotKey, snapshotKey } from "../../../../../operator/types/backup/backup-layout.ts";
-import { formatManifest, parseManifest, type Manifest } from "../../../../../operator/types/backup/manifest.ts";
+import { manifestKey, parseSnapshotKey, snapshotKey } from "#/operator/types/backup/backup-layout.ts";
+import { formatManifest, parseManifest, type Manifest } from "#/operator/types/backup/manifest.ts";
 
 const manifest: Manifest = {
   formatVersion: 1,

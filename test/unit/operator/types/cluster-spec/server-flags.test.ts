@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { EXTRA_ARGS } from "../../../../../operator/types/cluster-spec/server-flags.ts";
-import { OPTION_GROUPS } from "../../../../../server/process/config/flags/options.ts";
+import { EXTRA_ARGS } from "#/operator/types/cluster-spec/server-flags.ts";
+import { OPTION_GROUPS } from "#/server/process/config/flags/options.ts";
 
 /** All server flags. `config-file` is listed separately because it is read before the other options. */
 const SERVER_FLAGS = ["config-file", ...OPTION_GROUPS.flatMap(({ options }) => options.map(({ name }) => name))];

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { LIMIT_PATTERN } from "../../../../../operator/types/cluster-spec/policy-schema.ts";
-import { isPolicyFile, renderPolicyFile } from "../../../../../operator/types/cluster/policy-file.ts";
-import { decodePolicy } from "../../../../../server/process/config/sources/decode-policy.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
+import { LIMIT_PATTERN } from "#/operator/types/cluster-spec/policy-schema.ts";
+import { isPolicyFile, renderPolicyFile } from "#/operator/types/cluster/policy-file.ts";
+import { decodePolicy } from "#/server/process/config/sources/decode-policy.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
 
 test.each(["", "/a/", '": #{}[]&\\/', "\0\n\r\t\x7F\x85\u2028\uFEFF\uFFFD", "/é/😀/"])(
   "a member reads the name %j from the file as the spec has it",

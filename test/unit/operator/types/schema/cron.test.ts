@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { CRON_PATTERN } from "../../../../../operator/types/schema/cron.ts";
+import { CRON_PATTERN } from "#/operator/types/schema/cron.ts";
 
 /** Applies the pattern as the CRD's validation rule does. */
 const isCronSchedule = (schedule: string): boolean => new RegExp(CRON_PATTERN).test(schedule.toUpperCase());

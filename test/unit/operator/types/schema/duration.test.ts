@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { durationMs } from "../../../../../operator/types/schema/duration.ts";
+import { durationMs } from "#/operator/types/schema/duration.ts";
 
 test.each([
   ["100ms", 100],

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { quantityValue } from "../../../../../operator/types/schema/quantity.ts";
+import { quantityValue } from "#/operator/types/schema/quantity.ts";
 
 test.each([
   ["10Gi", 10 * 2 ** 30],

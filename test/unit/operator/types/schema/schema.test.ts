@@ -1,9 +1,9 @@
 import { expect, expectTypeOf, test } from "vitest";
-import type { EtcdClusterSpec, EtcdClusterSpecInput } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import { ETCD_CLUSTER_SPEC } from "../../../../../operator/types/cluster/etcd-cluster-spec.ts";
-import type { EtcdRestoreSpec } from "../../../../../operator/types/restore/etcd-restore.ts";
-import type { FromSchema, InputOf, Schema } from "../../../../../operator/types/schema/schema.ts";
-import { withDefaults } from "../../../../../operator/types/schema/schema-defaults.ts";
+import type { EtcdClusterSpec, EtcdClusterSpecInput } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import { ETCD_CLUSTER_SPEC } from "#/operator/types/cluster/etcd-cluster-spec.ts";
+import type { EtcdRestoreSpec } from "#/operator/types/restore/etcd-restore.ts";
+import type { FromSchema, InputOf, Schema } from "#/operator/types/schema/schema.ts";
+import { withDefaults } from "#/operator/types/schema/schema-defaults.ts";
 
 const SCHEMA = {
   type: "object",

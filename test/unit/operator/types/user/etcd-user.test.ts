@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { clusterCertificates } from "../../../../../operator/resources/tls/cluster-certificates.ts";
-import { ORDINALS } from "../../../../../operator/resources/tls/member-secrets.ts";
-import { ETCD_USER } from "../../../../../operator/types/user/etcd-user.ts";
-import { issuedCAName } from "../../../../../operator/types/names.ts";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { etcdCluster } from "../../../../support/operator/operator-objects.ts";
+import { clusterCertificates } from "#/operator/resources/tls/cluster-certificates.ts";
+import { ORDINALS } from "#/operator/resources/tls/member-secrets.ts";
+import { ETCD_USER } from "#/operator/types/user/etcd-user.ts";
+import { issuedCAName } from "#/operator/types/names.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const { rule } = must(ETCD_USER.schema["x-kubernetes-validations"]?.find(({ message }) => message.includes("Secret")));
 const reservedSuffixes = [...rule.matchAll(/endsWith\('(.*?)'\)/g)].map((match) => must(match[1]));

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { HeavyHitters } from "../../../../../server/api/activity/heavy-hitters.ts";
-import { collectGarbage } from "../../../../support/harness/collect-garbage.ts";
+import { HeavyHitters } from "#/server/api/activity/heavy-hitters.ts";
+import { collectGarbage } from "#/test/support/harness/collect-garbage.ts";
 import { testRecorder } from "./test-recorder.ts";
 
 const text = (bytes: Uint8Array) => Buffer.from(bytes).toString();

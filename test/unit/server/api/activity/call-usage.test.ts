@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { CALL_WAITS, CallUsage } from "../../../../../server/lib/base/call-usage.ts";
+import { CALL_WAITS, CallUsage } from "#/server/lib/base/call-usage.ts";
 import { testThread } from "./test-recorder.ts";
 
 type Story = (world) => unknown;

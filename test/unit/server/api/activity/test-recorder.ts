@@ -1,11 +1,11 @@
 import { create } from "@bufbuild/protobuf";
-import { ActivityRecorder } from "../../../../../server/api/activity/activity-recorder.ts";
-import { activityReport } from "../../../../../server/api/activity/activity-report.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { ThreadClock } from "../../../../../server/lib/base/thread-clock.ts";
-import { WaitSources } from "../../../../../server/lib/base/wait-sources.ts";
-import { ReportResponseSchema } from "../../../../../server/lib/proto/gen/kvorum_activity_pb.js";
-import { CallRecord } from "../../../../../server/lib/rpc/call-record.ts";
+import { ActivityRecorder } from "#/server/api/activity/activity-recorder.ts";
+import { activityReport } from "#/server/api/activity/activity-report.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { ThreadClock } from "#/server/lib/base/thread-clock.ts";
+import { WaitSources } from "#/server/lib/base/wait-sources.ts";
+import { ReportResponseSchema } from "#/server/lib/proto/gen/kvorum_activity_pb.js";
+import { CallRecord } from "#/server/lib/rpc/call-record.ts";
 
 /** A thread whose time advances only when the test says that it works or sleeps. */
 export function testThread() {

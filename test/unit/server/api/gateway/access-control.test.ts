@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { describe, expect, test } from "vitest";
-import { accessControl, type AccessControlOptions } from "../../../../../server/api/gateway/access-control.ts";
+import { accessControl, type AccessControlOptions } from "#/server/api/gateway/access-control.ts";
 
 const ALLOW_ALL: AccessControlOptions = {
   cors: ["*"],

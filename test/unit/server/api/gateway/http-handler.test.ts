@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { expect, test } from "vitest";
-import { httpHandler, type HttpSources } from "../../../../../server/api/gateway/http-handler.ts";
+import { httpHandler, type HttpSources } from "#/server/api/gateway/http-handler.ts";
 
 async function get(path: string, sources: Partial<HttpSources>, method = "GET"): Promise<readonly [number, string]> {
   const result = Promise.withResolvers<readonly [number, string]>();

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { jsonBytes } from "../../../../../server/api/gateway/json-bytes.ts";
+import { jsonBytes } from "#/server/api/gateway/json-bytes.ts";
 
 test("the bytes of a value are those of its JSON text", async () => {
   await fc.assert(

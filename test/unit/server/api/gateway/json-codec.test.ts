@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { decodeRequest, encodedResponseToJson } from "../../../../../server/api/gateway/json-codec.ts";
-import { Lease, type LeaseGrantRequest } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bindService, type Implementation } from "../../../../../server/lib/rpc/service.ts";
+import { decodeRequest, encodedResponseToJson } from "#/server/api/gateway/json-codec.ts";
+import { Lease, type LeaseGrantRequest } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bindService, type Implementation } from "#/server/lib/rpc/service.ts";
 
 const [grant] = bindService(Lease, new Proxy({}, { get: () => () => undefined }) as Implementation<typeof Lease>);
 

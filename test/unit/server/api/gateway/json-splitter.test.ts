@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { JsonSplitter } from "../../../../../server/api/gateway/json-splitter.ts";
+import { JsonSplitter } from "#/server/api/gateway/json-splitter.ts";
 
 function split(pieces: readonly string[], maxLength = 1000): string[] {
   const splitter = new JsonSplitter(maxLength);

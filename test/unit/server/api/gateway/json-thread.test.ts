@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { JsonThread } from "../../../../../server/api/gateway/json-thread.ts";
-import { PutRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { JsonThread } from "#/server/api/gateway/json-thread.ts";
+import { PutRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 
 function job(bytes: number) {
   const content = toBinary(PutRequestSchema, create(PutRequestSchema, { value: new Uint8Array(bytes) }));

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { ResponseLines } from "../../../../../server/api/gateway/response-lines.ts";
-import { decodeRequest } from "../../../../../server/api/gateway/json-codec.ts";
-import { KV, RangeResponseSchema, type TxnRequest } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bindService, type Implementation } from "../../../../../server/lib/rpc/service.ts";
+import { ResponseLines } from "#/server/api/gateway/response-lines.ts";
+import { decodeRequest } from "#/server/api/gateway/json-codec.ts";
+import { KV, RangeResponseSchema, type TxnRequest } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bindService, type Implementation } from "#/server/lib/rpc/service.ts";
 
 const methods = bindService(KV, new Proxy({}, { get: () => () => undefined }) as Implementation<typeof KV>);
 const findMethod = (name: string) => {

@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
 import { expect, test } from "vitest";
-import type { CallAccount } from "../../../../../server/lib/memory/call-account.ts";
-import { splitJsonStream } from "../../../../../server/api/gateway/split-json-stream.ts";
+import type { CallAccount } from "#/server/lib/memory/call-account.ts";
+import { splitJsonStream } from "#/server/api/gateway/split-json-stream.ts";
 
 /**
  * Splits text, which arrives in `pieces`, into JSON values. The splitter charges the memory that it holds to the call,

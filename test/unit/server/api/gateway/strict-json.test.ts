@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { PutRequestSchema, TxnRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { jsonToProtobuf } from "../../../../../server/api/gateway/json-messages.ts";
+import { PutRequestSchema, TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { jsonToProtobuf } from "#/server/api/gateway/json-messages.ts";
 
 // Each of these requests was tried against etcd 3.6, which responds with 400.
 test.each([

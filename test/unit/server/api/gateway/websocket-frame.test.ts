@@ -2,13 +2,8 @@ import type { IncomingMessage } from "node:http";
 import { Duplex } from "node:stream";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import {
-  FrameReader,
-  encodeFrame,
-  Opcode,
-  type WebSocketMessage,
-} from "../../../../../server/api/gateway/websocket-frame.ts";
-import { acceptWebSocket } from "../../../../../server/api/gateway/websocket.ts";
+import { FrameReader, encodeFrame, Opcode, type WebSocketMessage } from "#/server/api/gateway/websocket-frame.ts";
+import { acceptWebSocket } from "#/server/api/gateway/websocket.ts";
 
 const MASK = Buffer.from([1, 2, 3, 4]);
 

@@ -1,7 +1,7 @@
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from "node:http2";
 import { once } from "node:events";
 import { onTestFinished, expect, test } from "vitest";
-import { serveHealth } from "../../../../support/network/health-server.ts";
+import { serveHealth } from "#/test/support/network/health-server.ts";
 
 /** A gRPC frame with an empty message. */
 const EMPTY_MESSAGE = Buffer.alloc(5);

@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { decompress } from "../../../../../server/api/grpc/decompress.ts";
+import { decompress } from "#/server/api/grpc/decompress.ts";
 
 test("messages are decompressed two at a time, unless their call is canceled or they grow too large", async () => {
   const compressed = gzipSync(Buffer.alloc(1000));

@@ -1,4 +1,4 @@
-import { messagePrefix } from "../../../../../server/api/grpc/message-reader.ts";
+import { messagePrefix } from "#/server/api/grpc/message-reader.ts";
 
 /** Adds the gRPC length prefix to an uncompressed message. */
 export function framed(message: Uint8Array): Uint8Array {

@@ -4,13 +4,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { equalBytes } from "../../../../../server/lib/base/bytes.ts";
-import { unknownMethodText } from "../../../../../server/api/grpc/call-request.ts";
-import type { GrpcServerOptions } from "../../../../../server/api/grpc/grpc-server-options.ts";
-import { GrpcServer } from "../../../../../server/api/grpc/grpc-server.ts";
-import { SharedListener } from "../../../../../server/api/grpc/listener/shared-listener.ts";
-import { SocketAccounts } from "../../../../../server/api/grpc/listener/socket-accounts.ts";
-import { decompress } from "../../../../../server/api/grpc/decompress.ts";
+import { equalBytes } from "#/server/lib/base/bytes.ts";
+import { unknownMethodText } from "#/server/api/grpc/call-request.ts";
+import type { GrpcServerOptions } from "#/server/api/grpc/grpc-server-options.ts";
+import { GrpcServer } from "#/server/api/grpc/grpc-server.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { SocketAccounts } from "#/server/api/grpc/listener/socket-accounts.ts";
+import { decompress } from "#/server/api/grpc/decompress.ts";
 import {
   KV,
   PutRequestSchema,
@@ -20,17 +20,12 @@ import {
   WatchResponseSchema,
   type WatchRequest,
   type WatchResponse,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import {
-  bindService,
-  type BoundMethod,
-  type CallContext,
-  type StreamCall,
-} from "../../../../../server/lib/rpc/service.ts";
-import { strictGuard } from "../../../../support/harness/strict-guard.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bindService, type BoundMethod, type CallContext, type StreamCall } from "#/server/lib/rpc/service.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
 import { framed } from "./framed.ts";
 
-vi.mock("../../../../../server/api/grpc/decompress.ts", { spy: true });
+vi.mock("#/server/api/grpc/decompress.ts", { spy: true });
 
 const LIMITS: GrpcServerOptions = {
   maxReceiveBytes: 300_000,

@@ -1,20 +1,20 @@
 import { PassThrough } from "node:stream";
 import type { Socket } from "node:net";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import { Http2Session, type Http2SessionOptions } from "../../../../../server/api/grpc/http2-session.ts";
-import { MAX_READ_AHEAD_BYTES, MAX_READ_AHEAD_CHUNKS } from "../../../../../server/api/http2/frame-reader.ts";
-import { BANDWIDTH_PING_DATA } from "../../../../../server/api/http2/ping-acks.ts";
-import { inputScheduler } from "../../../../../server/lib/scheduling/connection-schedulers.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { Http2Session, type Http2SessionOptions } from "#/server/api/grpc/http2-session.ts";
+import { MAX_READ_AHEAD_BYTES, MAX_READ_AHEAD_CHUNKS } from "#/server/api/http2/frame-reader.ts";
+import { BANDWIDTH_PING_DATA } from "#/server/api/http2/ping-acks.ts";
+import { inputScheduler } from "#/server/lib/scheduling/connection-schedulers.ts";
 import {
   TOTAL_INPUT_MS,
   TOTAL_OUTPUT_MS,
   NEW_CONNECTION_TURNS,
   CONNECTION_INPUT_MS,
-} from "../../../../../server/lib/scheduling/limits.ts";
-import { BEAT_MS } from "../../../../../server/lib/timers/beat.ts";
-import { ConnectionWithoutSocket, GREETING, LIMITS } from "../../../../support/network/http2-connection.ts";
-import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "../../../../support/network/http2-frames.ts";
+} from "#/server/lib/scheduling/limits.ts";
+import { BEAT_MS } from "#/server/lib/timers/beat.ts";
+import { ConnectionWithoutSocket, GREETING, LIMITS } from "#/test/support/network/http2-connection.ts";
+import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME } from "#/test/support/network/http2-frames.ts";
 
 const PING = frame(FRAME.ping, 0, 0, new Uint8Array(8));
 const request = (index: number) => frame(FRAME.headers, END_HEADERS | END_STREAM, 2 * index + 1, callHeaders("/a"));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MessageReader } from "../../../../../server/api/grpc/message-reader.ts";
+import { MessageReader } from "#/server/api/grpc/message-reader.ts";
 import { framed } from "./framed.ts";
 
 test("reassembles a message that arrives byte by byte with bounded memory overhead", () => {

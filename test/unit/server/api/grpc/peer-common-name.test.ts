@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
 import { credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { ServerTls } from "../../../../../server/security/tls/tls-files.ts";
-import { TestCA, type CertificateFiles } from "../../../../support/tls/certificates.ts";
-import { checkHealth, serveHealth } from "../../../../support/network/health-server.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { ServerTls } from "#/server/security/tls/tls-files.ts";
+import { TestCA, type CertificateFiles } from "#/test/support/tls/certificates.ts";
+import { checkHealth, serveHealth } from "#/test/support/network/health-server.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** Starts a server, with or without TLS, that records the common name of each caller. */
 async function serve(tls: ServerTls | undefined) {

@@ -4,11 +4,11 @@ import { connect } from "node:http2";
 import { request as httpsRequest } from "node:https";
 import { credentials } from "@grpc/grpc-js";
 import { expect, test } from "vitest";
-import { ServerTls } from "../../../../../server/security/tls/tls-files.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { checkHealth, serveHealth } from "../../../../support/network/health-server.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { ServerTls } from "#/server/security/tls/tls-files.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { checkHealth, serveHealth } from "#/test/support/network/health-server.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const onPlainRequest: RequestListener = (request, response) => {
   response.writeHead(200, { "Content-Type": "text/plain" });

@@ -3,12 +3,12 @@ import { connect, type ClientHttp2Session } from "node:http2";
 import { createServer, connect as connectTcp, type AddressInfo } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { borrowBuffer } from "../../../../../server/lib/base/buffer-pool.ts";
-import { GrpcServer } from "../../../../../server/api/grpc/grpc-server.ts";
-import { SharedListener } from "../../../../../server/api/grpc/listener/shared-listener.ts";
-import { KV, type RangeRequest } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bindService, type Implementation } from "../../../../../server/lib/rpc/service.ts";
-import { strictGuard } from "../../../../support/harness/strict-guard.ts";
+import { borrowBuffer } from "#/server/lib/base/buffer-pool.ts";
+import { GrpcServer } from "#/server/api/grpc/grpc-server.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { KV, type RangeRequest } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bindService, type Implementation } from "#/server/lib/rpc/service.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
 import { framed } from "./framed.ts";
 
 const RESPONSE_BYTES = 70_000;

@@ -1,6 +1,6 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { LARGE_MESSAGE_BYTES, RequestMessages } from "../../../../../server/api/grpc/request-messages.ts";
+import { LARGE_MESSAGE_BYTES, RequestMessages } from "#/server/api/grpc/request-messages.ts";
 import { framed } from "./framed.ts";
 
 test("counts the overhead of one-byte frames toward the call's memory while they are queued behind a large message", () => {

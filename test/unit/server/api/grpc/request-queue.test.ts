@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RequestQueue } from "../../../../../server/api/grpc/request-queue.ts";
+import { RequestQueue } from "#/server/api/grpc/request-queue.ts";
 
 test("delivers a burst of 1,000 requests in order and yields to the event loop in between", async () => {
   const queue = new RequestQueue<{ readonly at: number }>({ pause: () => undefined, resume: () => undefined });

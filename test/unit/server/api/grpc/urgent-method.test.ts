@@ -2,18 +2,13 @@ import type { Socket } from "node:net";
 import { PassThrough } from "node:stream";
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { GrpcServer } from "../../../../../server/api/grpc/grpc-server.ts";
-import {
-  Lease,
-  LeaseKeepAliveResponseSchema,
-  Watch,
-  WatchResponseSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bindService } from "../../../../../server/lib/rpc/service.ts";
-import { outputScheduler } from "../../../../../server/lib/scheduling/connection-schedulers.ts";
-import { strictGuard } from "../../../../support/harness/strict-guard.ts";
-import { GREETING, LIMITS } from "../../../../support/network/http2-connection.ts";
-import { callHeaders, END_HEADERS, frame, FRAME } from "../../../../support/network/http2-frames.ts";
+import { GrpcServer } from "#/server/api/grpc/grpc-server.ts";
+import { Lease, LeaseKeepAliveResponseSchema, Watch, WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bindService } from "#/server/lib/rpc/service.ts";
+import { outputScheduler } from "#/server/lib/scheduling/connection-schedulers.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
+import { GREETING, LIMITS } from "#/test/support/network/http2-connection.ts";
+import { callHeaders, END_HEADERS, frame, FRAME } from "#/test/support/network/http2-frames.ts";
 
 const unused = (): never => {
   throw new Error("not called");

@@ -1,17 +1,10 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import { headerField } from "../../../../../server/api/http2/header-field.ts";
-import { BANDWIDTH_PING_DATA, MAX_HELD_ACK_TICKS } from "../../../../../server/api/http2/ping-acks.ts";
-import { ConnectionWithoutSocket, GREETING } from "../../../../support/network/http2-connection.ts";
-import {
-  callHeaders,
-  END_HEADERS,
-  END_STREAM,
-  frame,
-  FRAME,
-  PREFACE,
-} from "../../../../support/network/http2-frames.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { headerField } from "#/server/api/http2/header-field.ts";
+import { BANDWIDTH_PING_DATA, MAX_HELD_ACK_TICKS } from "#/server/api/http2/ping-acks.ts";
+import { ConnectionWithoutSocket, GREETING } from "#/test/support/network/http2-connection.ts";
+import { callHeaders, END_HEADERS, END_STREAM, frame, FRAME, PREFACE } from "#/test/support/network/http2-frames.ts";
 
 const PADDED = 8;
 const PRIORITY = 0x20;

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import { DataSender } from "../../../../../server/api/http2/data-sender.ts";
-import { FRAME_HEADER_BYTES } from "../../../../../server/api/http2/frame.ts";
-import { HeaderEncoder } from "../../../../../server/api/http2/header-encoder.ts";
-import { Output } from "../../../../../server/api/http2/output.ts";
-import { Stream } from "../../../../../server/api/http2/stream.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { DataSender } from "#/server/api/http2/data-sender.ts";
+import { FRAME_HEADER_BYTES } from "#/server/api/http2/frame.ts";
+import { HeaderEncoder } from "#/server/api/http2/header-encoder.ts";
+import { Output } from "#/server/api/http2/output.ts";
+import { Stream } from "#/server/api/http2/stream.ts";
 
 test.each([100, 3000])("a message of %i parts counts with the overhead of each, and is sent in order", (partCount) => {
   const output = new Output();

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { byteString } from "../../../../../server/lib/base/byte-string.ts";
-import { HeaderDecoder } from "../../../../../server/api/http2/header-decoder.ts";
-import { frequentField, frequentFields, HeaderEncoder } from "../../../../../server/api/http2/header-encoder.ts";
-import { headerField, type HeaderField } from "../../../../../server/api/http2/header-field.ts";
-import { maxDecodedBytes, decodeHuffman } from "../../../../../server/api/http2/huffman.ts";
+import { byteString } from "#/server/lib/base/byte-string.ts";
+import { HeaderDecoder } from "#/server/api/http2/header-decoder.ts";
+import { frequentField, frequentFields, HeaderEncoder } from "#/server/api/http2/header-encoder.ts";
+import { headerField, type HeaderField } from "#/server/api/http2/header-field.ts";
+import { maxDecodedBytes, decodeHuffman } from "#/server/api/http2/huffman.ts";
 
 const MAX_HEADER_LIST_BYTES = 64 * 1024;
 

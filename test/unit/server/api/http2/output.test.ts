@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import { FrameType, MAX_FRAME_BYTES } from "../../../../../server/api/http2/frame.ts";
-import { Output } from "../../../../../server/api/http2/output.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { FrameType, MAX_FRAME_BYTES } from "#/server/api/http2/frame.ts";
+import { Output } from "#/server/api/http2/output.ts";
 
 interface Frame {
   readonly type: number;

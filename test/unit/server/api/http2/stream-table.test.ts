@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Stream } from "../../../../../server/api/http2/stream.ts";
-import { StreamTable } from "../../../../../server/api/http2/stream-table.ts";
+import { Stream } from "#/server/api/http2/stream.ts";
+import { StreamTable } from "#/server/api/http2/stream-table.ts";
 
 /** A small set of stream IDs, many of which map to the same slot of the table. The set includes even IDs. */
 const ids = fc.tuple(fc.nat(3), fc.constantFrom(0, 64, 128, 2 ** 31 - 64)).map(([low, high]) => high + low);

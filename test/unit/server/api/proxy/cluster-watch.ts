@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
-import { byteString } from "../../../../../server/lib/base/byte-string.ts";
-import { FROM_NOW_ON } from "../../../../../server/client/watch-position.ts";
-import type { Event } from "../../../../../server/lib/proto/gen/kv_pb.js";
-import { WatchResponseSchema, type WatchResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { spanContains, type KeySpan } from "../../../../../server/api/proxy/keys/key-span.ts";
-import type { WatchSink } from "../../../../../server/api/proxy/watch/watch-ranges.ts";
+import { byteString } from "#/server/lib/base/byte-string.ts";
+import { FROM_NOW_ON } from "#/server/client/watch-position.ts";
+import type { Event } from "#/server/lib/proto/gen/kv_pb.js";
+import { WatchResponseSchema, type WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { spanContains, type KeySpan } from "#/server/api/proxy/keys/key-span.ts";
+import type { WatchSink } from "#/server/api/proxy/watch/watch-ranges.ts";
 
 /** The events of one revision. */
 export interface RevisionEvents {

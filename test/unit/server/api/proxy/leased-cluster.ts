@@ -1,24 +1,24 @@
 import { create, fromBinary, isMessage, toBinary, type Message } from "@bufbuild/protobuf";
 import type { GenMessage } from "@bufbuild/protobuf/codegenv2";
-import { byteString } from "../../../../../server/lib/base/byte-string.ts";
-import type { Timing } from "../../../../../server/client/timing.ts";
-import { toWatchEvent } from "../../../../../server/state/mvcc/events.ts";
-import type { KeyValue } from "../../../../../server/lib/proto/gen/kv_pb.js";
-import { Event_EventType as EventType } from "../../../../../server/lib/proto/gen/kv_pb.js";
+import { byteString } from "#/server/lib/base/byte-string.ts";
+import type { Timing } from "#/server/client/timing.ts";
+import { toWatchEvent } from "#/server/state/mvcc/events.ts";
+import type { KeyValue } from "#/server/lib/proto/gen/kv_pb.js";
+import { Event_EventType as EventType } from "#/server/lib/proto/gen/kv_pb.js";
 import {
   CompactionResponseSchema,
   DeleteRangeResponseSchema,
   PutResponseSchema,
   TxnResponseSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { spanOf } from "../../../../../server/api/proxy/keys/key-span.ts";
-import { leasingKv } from "../../../../../server/api/proxy/leasing/leasing-kv.ts";
-import type { SessionLeases } from "../../../../../server/api/proxy/upstream/session-leases.ts";
-import type { UpstreamKv } from "../../../../../server/api/proxy/upstream/upstream-kv.ts";
-import type { OpenWatch } from "../../../../../server/api/proxy/watch/watch-ranges.ts";
-import { Code, RpcError } from "../../../../../server/lib/rpc/status.ts";
-import { ManualTiming } from "../../../../support/time/manual-timing.ts";
-import { TestMachine, bytes } from "../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { spanOf } from "#/server/api/proxy/keys/key-span.ts";
+import { leasingKv } from "#/server/api/proxy/leasing/leasing-kv.ts";
+import type { SessionLeases } from "#/server/api/proxy/upstream/session-leases.ts";
+import type { UpstreamKv } from "#/server/api/proxy/upstream/upstream-kv.ts";
+import type { OpenWatch } from "#/server/api/proxy/watch/watch-ranges.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { ManualTiming } from "#/test/support/time/manual-timing.ts";
+import { TestMachine, bytes } from "#/test/support/storage/test-machine.ts";
 import { ClusterWatch, type RevisionEvents } from "./cluster-watch.ts";
 
 /**

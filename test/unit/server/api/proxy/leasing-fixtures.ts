@@ -5,11 +5,11 @@ import {
   DeleteRangeRequestSchema,
   PutRequestSchema,
   RangeRequestSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { NO_ORIGIN } from "../../../../../server/api/proxy/upstream/upstream.ts";
-import type { UpstreamKv } from "../../../../../server/api/proxy/upstream/upstream-kv.ts";
-import { settled } from "../../../../support/time/manual-timing.ts";
-import { bytes, text } from "../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { NO_ORIGIN } from "#/server/api/proxy/upstream/upstream.ts";
+import type { UpstreamKv } from "#/server/api/proxy/upstream/upstream-kv.ts";
+import { settled } from "#/test/support/time/manual-timing.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 import { LeasedCluster, type NetworkLink } from "./leased-cluster.ts";
 
 /**

@@ -1,23 +1,20 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { Access, type TokenScheme } from "../../../../../server/api/services/access.ts";
-import { login } from "../../../../../server/api/services/admin/login.ts";
-import { LongCall } from "../../../../../server/api/services/long-call.ts";
-import { WatchPermissions } from "../../../../../server/api/services/watch/watch-permissions.ts";
-import { ANONYMOUS_CALLER, type Caller } from "../../../../../server/state/auth/caller.ts";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { Logins } from "../../../../../server/member/tasks/logins.ts";
-import type { Node } from "../../../../../server/member/assembly/node.ts";
-import type { Command } from "../../../../../server/member/tasks/command.ts";
-import type { TokenClaims } from "../../../../../server/lib/ports/token-signer.ts";
-import {
-  AuthUserChangePasswordRequestSchema,
-  WatchCreateRequestSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+import { Access, type TokenScheme } from "#/server/api/services/access.ts";
+import { login } from "#/server/api/services/admin/login.ts";
+import { LongCall } from "#/server/api/services/long-call.ts";
+import { WatchPermissions } from "#/server/api/services/watch/watch-permissions.ts";
+import { ANONYMOUS_CALLER, type Caller } from "#/server/state/auth/caller.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { Logins } from "#/server/member/tasks/logins.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import type { Command } from "#/server/member/tasks/command.ts";
+import type { TokenClaims } from "#/server/lib/ports/token-signer.ts";
+import { AuthUserChangePasswordRequestSchema, WatchCreateRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 import { create } from "@bufbuild/protobuf";
-import type { CallContext } from "../../../../../server/lib/rpc/service.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import type { CallContext } from "#/server/lib/rpc/service.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 let member: TestMachine;
 let node: Node;

@@ -1,13 +1,13 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { DEFAULT_COMPATIBILITY } from "../../../../../server/lib/base/compatibility.ts";
-import { consistencyLevels, type ConsistencyLevel } from "../../../../../server/api/services/consistency-levels.ts";
-import { clientServices } from "../../../../../server/api/services/services.ts";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import type { Node } from "../../../../../server/member/assembly/node.ts";
-import type { BoundMethod, CallContext } from "../../../../../server/lib/rpc/service.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { DEFAULT_COMPATIBILITY } from "#/server/lib/base/compatibility.ts";
+import { consistencyLevels, type ConsistencyLevel } from "#/server/api/services/consistency-levels.ts";
+import { clientServices } from "#/server/api/services/services.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import type { BoundMethod, CallContext } from "#/server/lib/rpc/service.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 import { testRecorder } from "../activity/test-recorder.ts";
 
 /**

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { requireLeader, type LeaderSource } from "../../../../../server/api/services/require-leader.ts";
-import { TestLeadership } from "../../../../support/members/test-leadership.ts";
-import type { BoundMethod, StreamCall } from "../../../../../server/lib/rpc/service.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { requireLeader, type LeaderSource } from "#/server/api/services/require-leader.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import type { BoundMethod, StreamCall } from "#/server/lib/rpc/service.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const ELECTION_MS = 1000;
 

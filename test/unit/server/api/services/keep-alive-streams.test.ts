@@ -4,9 +4,9 @@ import {
   MAX_MEMBER_RENEWALS,
   MAX_STREAM_RENEWALS,
   MIN_STREAM_RENEWALS,
-} from "../../../../../server/api/services/keep-alive-streams.ts";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+} from "#/server/api/services/keep-alive-streams.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 

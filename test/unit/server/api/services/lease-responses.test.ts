@@ -1,11 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { LeaseKeysWireResponse, LeaseListWireResponse } from "../../../../../server/api/services/lease-responses.ts";
+import { LeaseKeysWireResponse, LeaseListWireResponse } from "#/server/api/services/lease-responses.ts";
 import {
   LeaseLeasesResponseSchema,
   LeaseTimeToLiveResponseSchema,
   ResponseHeaderSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
+} from "#/server/lib/proto/gen/rpc_pb.js";
 
 const header = create(ResponseHeaderSchema, { clusterId: 5n, memberId: 2n ** 63n, revision: 300n, raftTerm: 2n });
 

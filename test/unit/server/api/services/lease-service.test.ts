@@ -1,12 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import type { Access } from "../../../../../server/api/services/access.ts";
-import { leaseService } from "../../../../../server/api/services/lease-service.ts";
-import type { Fetching } from "../../../../../server/state/mvcc/fetching.ts";
-import type { Node } from "../../../../../server/member/assembly/node.ts";
-import { LeaseTimeToLiveRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { CallContext } from "../../../../../server/lib/rpc/service.ts";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import type { Access } from "#/server/api/services/access.ts";
+import { leaseService } from "#/server/api/services/lease-service.ts";
+import type { Fetching } from "#/server/state/mvcc/fetching.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { LeaseTimeToLiveRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { CallContext } from "#/server/lib/rpc/service.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 test("a user who may not read a lease's keys is denied even while a large write that changes them is partly applied", async () => {
   const member = new TestMachine();

@@ -1,20 +1,20 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import type { Access } from "../../../../../server/api/services/access.ts";
-import { limitRates } from "../../../../../server/api/services/policy/limit-rates.ts";
-import { LIMITED_OPERATIONS } from "../../../../../server/api/services/policy/limited-operations.ts";
-import { RequestLimiter } from "../../../../../server/api/services/policy/request-limiter.ts";
-import { ANONYMOUS_CALLER } from "../../../../../server/state/auth/caller.ts";
-import type { Node } from "../../../../../server/member/assembly/node.ts";
-import { AccountTable } from "../../../../../server/state/policy/account-table.ts";
-import type { ActivePolicy } from "../../../../../server/state/policy/active-policy.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
-import { KV, Lease, RangeRequestSchema, RangeResponseSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../server/lib/proto/gen/v3lock_pb.js";
-import type { BoundMethod } from "../../../../../server/lib/rpc/service.ts";
-import { bytes } from "../../../../support/storage/test-machine.ts";
-import { testMemory } from "../../lib/memory/test-memory.ts";
+import type { Access } from "#/server/api/services/access.ts";
+import { limitRates } from "#/server/api/services/policy/limit-rates.ts";
+import { LIMITED_OPERATIONS } from "#/server/api/services/policy/limited-operations.ts";
+import { RequestLimiter } from "#/server/api/services/policy/request-limiter.ts";
+import { ANONYMOUS_CALLER } from "#/server/state/auth/caller.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { AccountTable } from "#/server/state/policy/account-table.ts";
+import type { ActivePolicy } from "#/server/state/policy/active-policy.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import { KV, Lease, RangeRequestSchema, RangeResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import type { BoundMethod } from "#/server/lib/rpc/service.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
+import { testMemory } from "#/test/unit/server/lib/memory/test-memory.ts";
 
 const BUDGET_BYTES = 1024 * 1024;
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { redirectCalls } from "../../../../../server/api/services/redirect/redirect-calls.ts";
-import { requireLeader } from "../../../../../server/api/services/require-leader.ts";
-import { Impairment } from "../../../../../server/member/tasks/impairment.ts";
-import { TestLeadership } from "../../../../support/members/test-leadership.ts";
-import { statusOf } from "../../../../../server/lib/rpc/fault-status.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { redirectCalls } from "#/server/api/services/redirect/redirect-calls.ts";
+import { requireLeader } from "#/server/api/services/require-leader.ts";
+import { Impairment } from "#/server/member/tasks/impairment.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { statusOf } from "#/server/lib/rpc/fault-status.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const GO = { "client-api-version": "3.7" };
 const OURS = { "kvorum-redirect": "true" };

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
-import { requireLeader } from "../../../../../server/api/services/require-leader.ts";
-import type { Node } from "../../../../../server/member/assembly/node.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import type { BoundMethod, CallContext } from "../../../../../server/lib/rpc/service.ts";
+import { requireLeader } from "#/server/api/services/require-leader.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import type { BoundMethod, CallContext } from "#/server/lib/rpc/service.ts";
 
 function methodsWith(leader: bigint) {
   const handled: string[] = [];

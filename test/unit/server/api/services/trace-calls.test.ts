@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { MAX_STREAM_RENEWALS } from "../../../../../server/api/services/keep-alive-streams.ts";
-import { traceCalls } from "../../../../../server/api/services/telemetry/trace-calls.ts";
+import { MAX_STREAM_RENEWALS } from "#/server/api/services/keep-alive-streams.ts";
+import { traceCalls } from "#/server/api/services/telemetry/trace-calls.ts";
 
 test("the span of each pipelined renewal lasts until its response", async () => {
   let ended = 0;

@@ -1,15 +1,15 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { AuditJson } from "../../../../../server/api/services/audit/audit-json.ts";
-import { AuditLog } from "../../../../../server/api/services/audit/audit-log.ts";
-import { clientServices } from "../../../../../server/api/services/services.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { ActivePolicy } from "../../../../../server/state/policy/active-policy.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
-import { Impairment } from "../../../../../server/member/tasks/impairment.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { AuditJson } from "#/server/api/services/audit/audit-json.ts";
+import { AuditLog } from "#/server/api/services/audit/audit-log.ts";
+import { clientServices } from "#/server/api/services/services.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { ActivePolicy } from "#/server/state/policy/active-policy.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import { Impairment } from "#/server/member/tasks/impairment.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const PUT = { key: bytes("/a/x") };
 const PUT_OP = { request: { case: "requestPut", value: PUT } };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { etcdutlCommand } from "../../../../../server/cli/etcdutl/etcdutl.ts";
-import { expandCommandNames } from "../../../../../server/cli/etcdutl/expand-command-names.ts";
+import { etcdutlCommand } from "#/server/cli/etcdutl/etcdutl.ts";
+import { expandCommandNames } from "#/server/cli/etcdutl/expand-command-names.ts";
 
 test.each([
   [["ver"], ["version"]],

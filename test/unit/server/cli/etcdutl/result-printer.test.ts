@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { CommandError } from "../../../../../server/cli/command-error.ts";
-import { resultPrinter, type PrintableResult } from "../../../../../server/cli/etcdutl/result-printer.ts";
+import { CommandError } from "#/server/cli/command-error.ts";
+import { resultPrinter, type PrintableResult } from "#/server/cli/etcdutl/result-printer.ts";
 
 const RESULT: PrintableResult = {
   json: { hash: 7, name: "n" },

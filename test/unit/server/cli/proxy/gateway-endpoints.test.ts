@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { followEndpointsFile, readEndpointsFile } from "../../../../../server/cli/proxy/gateway-endpoints.ts";
-import { addressOf } from "../../../../../server/api/proxy/tcp/remote-picker.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { followEndpointsFile, readEndpointsFile } from "#/server/cli/proxy/gateway-endpoints.ts";
+import { addressOf } from "#/server/api/proxy/tcp/remote-picker.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 function fileWith(text: string | Buffer): string {
   const path = join(tempFolder(), "endpoints");

@@ -5,14 +5,14 @@ import type { AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { loadProxyServerTls, loadUpstreamTls } from "../../../../../server/cli/proxy/grpc-proxy-tls.ts";
-import type { FlagValues } from "../../../../../server/cli/proxy/proxy-arguments.ts";
-import { KV, RangeRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { fetchMemberMetrics } from "../../../../../server/api/proxy/monitoring/member-metrics.ts";
-import { Upstream } from "../../../../../server/api/proxy/upstream/upstream.ts";
-import { Code } from "../../../../../server/lib/rpc/status.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+import { loadProxyServerTls, loadUpstreamTls } from "#/server/cli/proxy/grpc-proxy-tls.ts";
+import type { FlagValues } from "#/server/cli/proxy/proxy-arguments.ts";
+import { KV, RangeRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { fetchMemberMetrics } from "#/server/api/proxy/monitoring/member-metrics.ts";
+import { Upstream } from "#/server/api/proxy/upstream/upstream.ts";
+import { Code } from "#/server/lib/rpc/status.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 function flagsOf(values: Readonly<Record<string, string>>): FlagValues {
   const optionalText = (name: string): string | undefined => values[name];

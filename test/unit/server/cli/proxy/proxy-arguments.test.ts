@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { GATEWAY } from "../../../../../server/cli/proxy/gateway-options.ts";
-import { GRPC_PROXY } from "../../../../../server/cli/proxy/grpc-proxy-options.ts";
-import { parseProxyArguments, type FlagValues } from "../../../../../server/cli/proxy/proxy-arguments.ts";
+import { GATEWAY } from "#/server/cli/proxy/gateway-options.ts";
+import { GRPC_PROXY } from "#/server/cli/proxy/grpc-proxy-options.ts";
+import { parseProxyArguments, type FlagValues } from "#/server/cli/proxy/proxy-arguments.ts";
 
 function parseFlags(...args: string[]): FlagValues {
   const parsed = parseProxyArguments(GATEWAY, args);

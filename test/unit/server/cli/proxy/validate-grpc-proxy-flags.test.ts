@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { validateGrpcProxyFlags } from "../../../../../server/cli/proxy/validate-grpc-proxy-flags.ts";
-import { GRPC_PROXY } from "../../../../../server/cli/proxy/grpc-proxy-options.ts";
-import { parseProxyArguments } from "../../../../../server/cli/proxy/proxy-arguments.ts";
+import { validateGrpcProxyFlags } from "#/server/cli/proxy/validate-grpc-proxy-flags.ts";
+import { GRPC_PROXY } from "#/server/cli/proxy/grpc-proxy-options.ts";
+import { parseProxyArguments } from "#/server/cli/proxy/proxy-arguments.ts";
 
 test.each([
   [[], undefined],

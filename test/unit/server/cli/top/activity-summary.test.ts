@@ -1,8 +1,8 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { summarizeActivity } from "../../../../../server/cli/top/activity-summary.ts";
-import { activityText } from "../../../../../server/cli/top/activity-text.ts";
-import { ReportResponseSchema } from "../../../../../server/lib/proto/gen/kvorum_activity_pb.js";
+import { summarizeActivity } from "#/server/cli/top/activity-summary.ts";
+import { activityText } from "#/server/cli/top/activity-text.ts";
+import { ReportResponseSchema } from "#/server/lib/proto/gen/kvorum_activity_pb.js";
 
 const ALICE = { user: "alice", address: "::ffff:10.0.0.7" };
 const EVENTS = { operation: "write", key: Buffer.from("/registry/events/"), count: 6000, threadSeconds: 20 };

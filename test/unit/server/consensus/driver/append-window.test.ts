@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { AppendWindow, appendWindowBytes } from "../../../../../server/consensus/driver/append-window.ts";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { AppendWindow, appendWindowBytes } from "#/server/consensus/driver/append-window.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 
 const MIB = 1024 * 1024;
 

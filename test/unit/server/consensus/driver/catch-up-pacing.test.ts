@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { makeRaft } from "../../../../../server/consensus/driver/make-raft.ts";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
+import { makeRaft } from "#/server/consensus/driver/make-raft.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
 
 const confState = { voters: [1n, 2n, 3n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -1,5 +1,5 @@
 import { describe, expect, test, vi } from "vitest";
-import { ConfChangeTransition, ConfChangeType } from "../../../../../server/lib/proto/raft-message.ts";
+import { ConfChangeTransition, ConfChangeType } from "#/server/lib/proto/raft-message.ts";
 import { BASE, entryAt, ScriptedMember, TICK_MS } from "./scripted-member.ts";
 
 const { AddLearnerNode, RemoveNode } = ConfChangeType;

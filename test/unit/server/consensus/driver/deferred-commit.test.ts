@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { DeferredCommit } from "../../../../../server/consensus/driver/deferred-commit.ts";
-import { EntryType } from "../../../../../server/lib/proto/raft-message.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { DeferredCommit } from "#/server/consensus/driver/deferred-commit.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Appends and commits one entry at each of these times, and returns the times of the separate commit writes. */
 function separateWrites(appendTimesMs: readonly number[]): number[] {

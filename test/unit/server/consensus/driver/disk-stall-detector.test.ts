@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { DiskStallDetector } from "../../../../../server/consensus/driver/disk-stall-detector.ts";
+import { DiskStallDetector } from "#/server/consensus/driver/disk-stall-detector.ts";
 
 test("counts the ticks in which I/O is pending and none completes", async () => {
   const disk = new DiskStallDetector();

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { FastElection } from "../../../../../server/consensus/driver/fast-election.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { FastElection } from "#/server/consensus/driver/fast-election.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 import { RawNodeGroup } from "../raft/raw-node-group.ts";
 
 /** A follower of member 2. It records when it wakes the Ready loop, and whether it has then asked for votes. */

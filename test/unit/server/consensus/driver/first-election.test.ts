@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { FirstElection } from "../../../../../server/consensus/driver/first-election.ts";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { FirstElection } from "#/server/consensus/driver/first-election.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
 const ELECTION_TICKS = 10;

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { ForwardedProposals } from "../../../../../server/consensus/driver/forwarded-proposals.ts";
-import { EntryType, MessageType, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { ForwardedProposals } from "#/server/consensus/driver/forwarded-proposals.ts";
+import { EntryType, MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 function proposal(text: string): Message {
   const entry = { type: EntryType.Normal, term: 0, index: 0, data: Buffer.from(text) };

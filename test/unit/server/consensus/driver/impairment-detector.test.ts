@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { ImpairmentDetector } from "../../../../../server/consensus/driver/impairment-detector.ts";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { emptyConfiguration } from "../../../../../server/consensus/raft/configuration.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { TestLeadership } from "../../../../support/members/test-leadership.ts";
+import { ImpairmentDetector } from "#/server/consensus/driver/impairment-detector.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { emptyConfiguration } from "#/server/consensus/raft/configuration.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
 
 const { Heartbeat, HeartbeatResp } = MessageType;
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { LeaderConfirmation } from "../../../../../server/consensus/driver/leader-confirmation.ts";
-import { PauseDetector } from "../../../../../server/consensus/driver/pause-detector.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { LeaderConfirmation } from "#/server/consensus/driver/leader-confirmation.ts";
+import { PauseDetector } from "#/server/consensus/driver/pause-detector.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 

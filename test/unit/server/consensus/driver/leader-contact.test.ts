@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { LeaderContact } from "../../../../../server/consensus/driver/leader-contact.ts";
-import { Leadership } from "../../../../../server/consensus/driver/leadership.ts";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { emptyConfiguration } from "../../../../../server/consensus/raft/configuration.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { FakeConfirmation } from "../../../../support/members/test-leadership.ts";
+import { LeaderContact } from "#/server/consensus/driver/leader-contact.ts";
+import { Leadership } from "#/server/consensus/driver/leadership.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { emptyConfiguration } from "#/server/consensus/raft/configuration.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { FakeConfirmation } from "#/test/support/members/test-leadership.ts";
 
 const TERM = 5;
 const configuration = { ...emptyConfiguration, incoming: new Set([1n, 2n, 3n]), learners: new Set([4n]) };

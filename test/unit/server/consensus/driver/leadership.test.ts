@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { Leadership } from "../../../../../server/consensus/driver/leadership.ts";
-import { PauseDetector } from "../../../../../server/consensus/driver/pause-detector.ts";
-import { FakeConfirmation } from "../../../../support/members/test-leadership.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { Leadership } from "#/server/consensus/driver/leadership.ts";
+import { PauseDetector } from "#/server/consensus/driver/pause-detector.ts";
+import { FakeConfirmation } from "#/test/support/members/test-leadership.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 function setUp() {
   const clock = new ManualClock();

@@ -1,13 +1,8 @@
 import { describe, expect, test } from "vitest";
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { LeavingLeader } from "../../../../../server/consensus/driver/leaving-leader.ts";
-import {
-  ConfChangeTransition,
-  ConfChangeType,
-  type ConfState,
-  type Entry,
-} from "../../../../../server/lib/proto/raft-message.ts";
-import { entryOfConfChange } from "../../../../../server/consensus/raft/conf-change.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { LeavingLeader } from "#/server/consensus/driver/leaving-leader.ts";
+import { ConfChangeTransition, ConfChangeType, type ConfState, type Entry } from "#/server/lib/proto/raft-message.ts";
+import { entryOfConfChange } from "#/server/consensus/raft/conf-change.ts";
 import { bytes, RawNodeGroup } from "../raft/raw-node-group.ts";
 
 /** Creates a Raft group that is configured like the server's: a removed leader steps down. */

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { LogBacklog } from "../../../../../server/consensus/driver/log-backlog.ts";
+import { LogBacklog } from "#/server/consensus/driver/log-backlog.ts";
 
 test.each([
   ["makes the entry unavailable", 10, 13, 1],

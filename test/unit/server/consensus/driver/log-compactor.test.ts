@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { LogCompactor } from "../../../../../server/consensus/driver/log-compactor.ts";
-import { EntryType } from "../../../../../server/lib/proto/raft-message.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { LogCompactor } from "#/server/consensus/driver/log-compactor.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** A log of ten entries with 100 bytes each. A peer needs the WAL from entry 3 on. */
 function setUp(catchUpEntries = 0, catchUpBytes = Infinity) {

@@ -1,14 +1,14 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { LogBacklog } from "../../../../../server/consensus/driver/log-backlog.ts";
-import { LogCompactor } from "../../../../../server/consensus/driver/log-compactor.ts";
-import { LogRetention, type PeerPosition } from "../../../../../server/consensus/driver/log-retention.ts";
-import { buildInMemoryLog, raftStorage } from "../../../../../server/consensus/driver/raft-storage.ts";
-import { EntryType, type Entry } from "../../../../../server/lib/proto/raft-message.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import { Wal } from "../../../../../server/storage/wal/wal.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { LogBacklog } from "#/server/consensus/driver/log-backlog.ts";
+import { LogCompactor } from "#/server/consensus/driver/log-compactor.ts";
+import { LogRetention, type PeerPosition } from "#/server/consensus/driver/log-retention.ts";
+import { buildInMemoryLog, raftStorage } from "#/server/consensus/driver/raft-storage.ts";
+import { EntryType, type Entry } from "#/server/lib/proto/raft-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const confState = { voters: [1n], learners: [2n], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const HOUR_MS = 3_600_000;

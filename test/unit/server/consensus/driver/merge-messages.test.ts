@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { mergeMessages } from "../../../../../server/consensus/driver/merge-messages.ts";
-import { MessageType, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { mergeMessages } from "#/server/consensus/driver/merge-messages.ts";
+import { MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 
 /** Creates an append with the entries after `index`, up to and including `last`. */
 function append(to: bigint, index: number, last: number, commit: number, { term = 1, bytes = 1 } = {}): Message {

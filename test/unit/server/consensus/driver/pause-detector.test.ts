@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { PauseDetector, type Pause } from "../../../../../server/consensus/driver/pause-detector.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { PauseDetector, type Pause } from "#/server/consensus/driver/pause-detector.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Returns the pauses that a check finds after `change`. */
 function pausesAfter(change: (clock: ManualClock) => void): Pause[] {

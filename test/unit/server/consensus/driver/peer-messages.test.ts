@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from "vitest";
-import { formatTermHistory, historyFrom } from "../../../../../server/lib/base/term-history.ts";
-import { ConfChangeTransition, ConfChangeType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { entryOfConfChange } from "../../../../../server/consensus/raft/conf-change.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { formatTermHistory, historyFrom } from "#/server/lib/base/term-history.ts";
+import { ConfChangeTransition, ConfChangeType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { entryOfConfChange } from "#/server/consensus/raft/conf-change.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 import { BASE, entryAt, ScriptedMember, TICK_MS } from "./scripted-member.ts";
 
 const PROPOSAL = { term: 0, from: 3n, entries: [entryAt(0, 0)] };

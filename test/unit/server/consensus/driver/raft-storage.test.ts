@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { buildInMemoryLog } from "../../../../../server/consensus/driver/raft-storage.ts";
-import { EntryType } from "../../../../../server/lib/proto/raft-message.ts";
+import { buildInMemoryLog } from "#/server/consensus/driver/raft-storage.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
 
 const entries = [1, 2, 3].map((index) => ({ type: EntryType.Normal, term: 1, index, data: Uint8Array.of(index) }));
 const recover = (commit) => buildInMemoryLog({ entries, hardState: { term: 1, vote: 0n, commit }, appliedIndex: 2 });

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { MAX_READERS, ReadBarrier } from "../../../../../server/consensus/driver/read-barrier.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { MAX_READERS, ReadBarrier } from "#/server/consensus/driver/read-barrier.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const nextIteration = (): Promise<unknown> => new Promise(setImmediate);
 

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { makeRaft } from "../../../../../server/consensus/driver/make-raft.ts";
-import { ReadyLoop } from "../../../../../server/consensus/driver/ready-loop.ts";
-import { EntryType, MessageType, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage, type MessageFields } from "../../../../../server/consensus/raft/make-message.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import { Proposals, type RequestContext } from "../../../../../server/member/tasks/proposals.ts";
-import type { WalAppend } from "../../../../../server/storage/wal/wal.ts";
-import { TestLeadership } from "../../../../support/members/test-leadership.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { makeRaft } from "#/server/consensus/driver/make-raft.ts";
+import { ReadyLoop } from "#/server/consensus/driver/ready-loop.ts";
+import { EntryType, MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage, type MessageFields } from "#/server/consensus/raft/make-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import { Proposals, type RequestContext } from "#/server/member/tasks/proposals.ts";
+import type { WalAppend } from "#/server/storage/wal/wal.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const { App, AppResp, Heartbeat, Prop, Vote, VoteResp } = MessageType;
 const confState = { voters: [1n, 2n, 3n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { ReadyLoop } from "../../../../../server/consensus/driver/ready-loop.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import type { ApplyBatch } from "../../../../../server/lib/ports/log.ts";
-import type { Network } from "../../../../../server/lib/ports/network.ts";
-import { MessageType, type Entry, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "../../../../../server/consensus/raft/local-target.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import type { RawNode } from "../../../../../server/consensus/raft/raw-node.ts";
-import type { Ready } from "../../../../../server/consensus/raft/ready.ts";
-import type { Wal, WalAppend } from "../../../../../server/storage/wal/wal.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { ReadyLoop } from "#/server/consensus/driver/ready-loop.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import type { ApplyBatch } from "#/server/lib/ports/log.ts";
+import type { Network } from "#/server/lib/ports/network.ts";
+import { MessageType, type Entry, type Message } from "#/server/lib/proto/raft-message.ts";
+import { LOCAL_APPEND_TARGET, LOCAL_APPLY_TARGET } from "#/server/consensus/raft/local-target.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import type { RawNode } from "#/server/consensus/raft/raw-node.ts";
+import type { Ready } from "#/server/consensus/raft/ready.ts";
+import type { Wal, WalAppend } from "#/server/storage/wal/wal.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const SELF = 1n;
 const OTHER = 2n;

@@ -1,15 +1,15 @@
 import { onTestFinished, expect, vi } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { historyFrom } from "../../../../../server/lib/base/term-history.ts";
-import { Consensus } from "../../../../../server/consensus/driver/consensus.ts";
-import { LeaderConfirmation } from "../../../../../server/consensus/driver/leader-confirmation.ts";
-import { Leadership } from "../../../../../server/consensus/driver/leadership.ts";
-import { LogStats } from "../../../../../server/consensus/driver/log-stats.ts";
-import { PauseDetector } from "../../../../../server/consensus/driver/pause-detector.ts";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { confChangeOfEntry } from "../../../../../server/consensus/raft/conf-change.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { historyFrom } from "#/server/lib/base/term-history.ts";
+import { Consensus } from "#/server/consensus/driver/consensus.ts";
+import { LeaderConfirmation } from "#/server/consensus/driver/leader-confirmation.ts";
+import { Leadership } from "#/server/consensus/driver/leadership.ts";
+import { LogStats } from "#/server/consensus/driver/log-stats.ts";
+import { PauseDetector } from "#/server/consensus/driver/pause-detector.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { confChangeOfEntry } from "#/server/consensus/raft/conf-change.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** The entry at which the log begins. It has term 1. */
 export const BASE = 5;

@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
-import { historyFrom } from "../../../../../server/lib/base/term-history.ts";
-import { SnapshotDispatcher } from "../../../../../server/consensus/driver/snapshot-dispatcher.ts";
-import type { OfferedSnapshot } from "../../../../../server/lib/ports/log.ts";
-import type { SnapshotBody } from "../../../../../server/lib/ports/network.ts";
-import { MessageType, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { historyFrom } from "#/server/lib/base/term-history.ts";
+import { SnapshotDispatcher } from "#/server/consensus/driver/snapshot-dispatcher.ts";
+import type { OfferedSnapshot } from "#/server/lib/ports/log.ts";
+import type { SnapshotBody } from "#/server/lib/ports/network.ts";
+import { MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 
 const confState = { voters: [1n, 2n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

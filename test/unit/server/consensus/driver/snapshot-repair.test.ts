@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { SnapshotRepair } from "../../../../../server/consensus/driver/snapshot-repair.ts";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { SnapshotRepair } from "#/server/consensus/driver/snapshot-repair.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 
 const snapshotAt = (index, term = 3) => ({ metadata: { index, term } });
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { ReadBarrier } from "../../../../../server/consensus/driver/read-barrier.ts";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { ReadBarrier } from "#/server/consensus/driver/read-barrier.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const settle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

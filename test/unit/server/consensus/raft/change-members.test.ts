@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { ConfChangeTransition, ConfChangeType } from "../../../../../server/lib/proto/raft-message.ts";
-import { confStateAfter } from "../../../../../server/consensus/raft/change-members.ts";
+import { ConfChangeTransition, ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import { confStateAfter } from "#/server/consensus/raft/change-members.ts";
 import { RawNodeGroup } from "./raw-node-group.ts";
 
 const confState = { voters: [1n, 2n, 3n], votersOutgoing: [], learners: [4n], learnersNext: [], autoLeave: false };

@@ -1,13 +1,13 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { ConfChangeType } from "../../../../../server/lib/proto/raft-message.ts";
-import type { ConfChangeSingle } from "../../../../../server/lib/proto/raft-message.ts";
-import { simpleChange, enterJoint, leaveJoint } from "../../../../../server/consensus/raft/conf-changer.ts";
-import type { ChangeResult, Members } from "../../../../../server/consensus/raft/conf-changer.ts";
-import { restoreMembers } from "../../../../../server/consensus/raft/conf-restore.ts";
-import { confStateOf, emptyConfiguration, isJoint } from "../../../../../server/consensus/raft/configuration.ts";
-import type { Configuration } from "../../../../../server/consensus/raft/configuration.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import type { ConfChangeSingle } from "#/server/lib/proto/raft-message.ts";
+import { simpleChange, enterJoint, leaveJoint } from "#/server/consensus/raft/conf-changer.ts";
+import type { ChangeResult, Members } from "#/server/consensus/raft/conf-changer.ts";
+import { restoreMembers } from "#/server/consensus/raft/conf-restore.ts";
+import { confStateOf, emptyConfiguration, isJoint } from "#/server/consensus/raft/configuration.ts";
+import type { Configuration } from "#/server/consensus/raft/configuration.ts";
 
 const ids: readonly NodeId[] = [1n, 2n, 3n, 4n, 5n];
 const options = { lastIndex: 10, maxInflightMessages: 4, maxInflightBytes: Infinity };

@@ -1,12 +1,7 @@
 import { expect, test } from "vitest";
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import {
-  ConfChangeType,
-  EntryType,
-  MessageType,
-  type ConfState,
-} from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage, type MessageFields } from "../../../../../server/consensus/raft/make-message.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { ConfChangeType, EntryType, MessageType, type ConfState } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage, type MessageFields } from "#/server/consensus/raft/make-message.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 const { Announce, App, AppResp, ReadIndexResp } = MessageType;

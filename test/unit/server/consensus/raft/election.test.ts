@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { ConfChangeType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { entryOfConfChange } from "../../../../../server/consensus/raft/conf-change.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { ConfChangeType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { entryOfConfChange } from "#/server/consensus/raft/conf-change.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 const OPTIONS = { checkQuorum: false, preVote: false };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 import { RawNodeGroup } from "./raw-node-group.ts";
 
 const TERM = 9;

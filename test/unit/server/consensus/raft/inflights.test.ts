@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Inflights } from "../../../../../server/consensus/raft/inflights.ts";
+import { Inflights } from "#/server/consensus/raft/inflights.ts";
 
 test("the window of in-flight messages behaves like a plain list", async () => {
   const anyCommand = fc.oneof(

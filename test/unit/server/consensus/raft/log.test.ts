@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { entrySize } from "../../../../../server/lib/proto/raft-codec.ts";
-import type { Entry, Snapshot } from "../../../../../server/lib/proto/raft-message.ts";
-import type { EntryId } from "../../../../../server/consensus/raft/log.ts";
-import { Log } from "../../../../../server/consensus/raft/log.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+import { entrySize } from "#/server/lib/proto/raft-codec.ts";
+import type { Entry, Snapshot } from "#/server/lib/proto/raft-message.ts";
+import type { EntryId } from "#/server/consensus/raft/log.ts";
+import { Log } from "#/server/consensus/raft/log.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 interface Write {
   readonly entries: readonly Entry[];

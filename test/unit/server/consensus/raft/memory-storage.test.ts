@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { EntryType, type Entry } from "../../../../../server/lib/proto/raft-message.ts";
-import { limitEntries } from "../../../../../server/consensus/raft/limit-entries.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
+import { EntryType, type Entry } from "#/server/lib/proto/raft-message.ts";
+import { limitEntries } from "#/server/consensus/raft/limit-entries.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

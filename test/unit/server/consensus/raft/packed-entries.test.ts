@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { entrySize } from "../../../../../server/lib/proto/raft-codec.ts";
-import { EntryType } from "../../../../../server/lib/proto/raft-message.ts";
-import { PackedEntries } from "../../../../../server/consensus/raft/packed-entries.ts";
+import { entrySize } from "#/server/lib/proto/raft-codec.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { PackedEntries } from "#/server/consensus/raft/packed-entries.ts";
 
 const FIRST = 1000;
 const entryAt = (index, bytes) => ({ type: EntryType.Normal, term: 1, index, data: new Uint8Array(bytes) });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { Inflights } from "../../../../../server/consensus/raft/inflights.ts";
-import { Progress } from "../../../../../server/consensus/raft/progress.ts";
+import { Inflights } from "#/server/consensus/raft/inflights.ts";
+import { Progress } from "#/server/consensus/raft/progress.ts";
 
 function progressAt(match, next, isRecentlyActive = true) {
   return new Progress({ match, next, isLearner: false, isRecentlyActive, inflights: new Inflights(2, Infinity) });

@@ -1,14 +1,10 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import {
-  jointCommittedIndex,
-  jointVoteResult,
-  jointVoters,
-} from "../../../../../server/consensus/raft/quorum-joint.ts";
-import type { JointConfig } from "../../../../../server/consensus/raft/quorum-joint.ts";
-import { majorityCommittedIndex, majorityVoteResult } from "../../../../../server/consensus/raft/quorum-majority.ts";
-import type { VoteResult } from "../../../../../server/consensus/raft/quorum-majority.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { jointCommittedIndex, jointVoteResult, jointVoters } from "#/server/consensus/raft/quorum-joint.ts";
+import type { JointConfig } from "#/server/consensus/raft/quorum-joint.ts";
+import { majorityCommittedIndex, majorityVoteResult } from "#/server/consensus/raft/quorum-majority.ts";
+import type { VoteResult } from "#/server/consensus/raft/quorum-majority.ts";
 
 const ids: readonly NodeId[] = [1n, 2n, 3n, 4n, 5n, 6n, 7n];
 const voters = fc.subarray([...ids]).map((members) => new Set(members));

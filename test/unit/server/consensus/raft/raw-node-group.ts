@@ -1,11 +1,11 @@
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { MessageType, type ConfState, type Entry, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { confChangeOfEntry } from "../../../../../server/consensus/raft/conf-change.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import type { RaftConfig } from "../../../../../server/consensus/raft/raft-config.ts";
-import { RawNode } from "../../../../../server/consensus/raft/raw-node.ts";
-import type { ReadState } from "../../../../../server/consensus/raft/read-queue.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { MessageType, type ConfState, type Entry, type Message } from "#/server/lib/proto/raft-message.ts";
+import { confChangeOfEntry } from "#/server/consensus/raft/conf-change.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import type { RaftConfig } from "#/server/consensus/raft/raft-config.ts";
+import { RawNode } from "#/server/consensus/raft/raw-node.ts";
+import type { ReadState } from "#/server/consensus/raft/read-queue.ts";
 
 /** Options that a test may change. */
 export type GroupOptions = Partial<Omit<RaftConfig, "id" | "storage" | "random">>;

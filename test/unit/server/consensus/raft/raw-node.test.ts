@@ -1,16 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import {
-  ConfChangeTransition,
-  ConfChangeType,
-  EntryType,
-  MessageType,
-} from "../../../../../server/lib/proto/raft-message.ts";
-import { LOCAL_APPEND_TARGET } from "../../../../../server/consensus/raft/local-target.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { MemoryStorage } from "../../../../../server/consensus/raft/memory-storage.ts";
-import { RawNode } from "../../../../../server/consensus/raft/raw-node.ts";
-import { sortedIds } from "../../../../../server/consensus/raft/sorted-ids.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { ConfChangeTransition, ConfChangeType, EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { LOCAL_APPEND_TARGET } from "#/server/consensus/raft/local-target.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import { RawNode } from "#/server/consensus/raft/raw-node.ts";
+import { sortedIds } from "#/server/consensus/raft/sorted-ids.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 const threeVoters = { voters: [1n, 2n, 3n] };

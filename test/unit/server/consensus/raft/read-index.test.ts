@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 const answered = (group: RawNodeGroup) => group.readStates.get(1n)!.map(({ context }) => context);

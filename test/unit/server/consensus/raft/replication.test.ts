@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 /** A leader whose log ends at entry 2. The test plays follower 3, which has that entry. */

@@ -1,11 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  ConfChangeTransition,
-  ConfChangeType,
-  EntryType,
-  MessageType,
-} from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage, type MessageFields } from "../../../../../server/consensus/raft/make-message.ts";
+import { ConfChangeTransition, ConfChangeType, EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage, type MessageFields } from "#/server/consensus/raft/make-message.ts";
 import { bytes, RawNodeGroup } from "./raw-node-group.ts";
 
 function setUp(): RawNodeGroup {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { CallLimiter, MAX_CALLS, MAX_WAITING_CALLS } from "../../../../../server/consensus/transport/call-limiter.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { CallLimiter, MAX_CALLS, MAX_WAITING_CALLS } from "#/server/consensus/transport/call-limiter.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const settle = (): Promise<unknown> => new Promise(setImmediate);
 

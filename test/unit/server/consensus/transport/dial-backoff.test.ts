@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { DialBackoff } from "../../../../../server/consensus/transport/dial-backoff.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { DialBackoff } from "#/server/consensus/transport/dial-backoff.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 describe("DialBackoff", () => {
   let clock: ManualClock;

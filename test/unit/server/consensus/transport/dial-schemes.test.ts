@@ -1,15 +1,15 @@
 import { expect, onTestFinished, test } from "vitest";
-import { parseServerUrls } from "../../../../../server/process/config/values/server-url.ts";
-import { clientTls, ServerTls } from "../../../../../server/security/tls/tls-files.ts";
-import { PeerPort } from "../../../../../server/process/listeners/peer-port.ts";
-import type { PeerSecurity } from "../../../../../server/consensus/transport/dial-schemes.ts";
-import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { strictGuard } from "../../../../support/harness/strict-guard.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { parseServerUrls } from "#/server/process/config/values/server-url.ts";
+import { clientTls, ServerTls } from "#/server/security/tls/tls-files.ts";
+import { PeerPort } from "#/server/process/listeners/peer-port.ts";
+import type { PeerSecurity } from "#/server/consensus/transport/dial-schemes.ts";
+import { PeerClient } from "#/server/consensus/transport/peer-client.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const SCHEMES = { plain: ["http"], both: ["http", "https"], secured: ["https"] } as const;
 

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { hexId } from "../../../../../server/lib/base/ids.ts";
-import { decodeMessage } from "../../../../../server/lib/proto/raft-codec.ts";
-import { EntryType, MessageType, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { MessageDecoder, MsgAppDecoder } from "../../../../../server/consensus/transport/message-codec.ts";
-import { goldenFile } from "../../../../support/harness/golden.ts";
-import { text } from "../../../../support/storage/test-machine.ts";
+import { hexId } from "#/server/lib/base/ids.ts";
+import { decodeMessage } from "#/server/lib/proto/raft-codec.ts";
+import { EntryType, MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { MessageDecoder, MsgAppDecoder } from "#/server/consensus/transport/message-codec.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { text } from "#/test/support/storage/test-machine.ts";
 
 const [LEADER, FOLLOWER] = [0x50b750077bf907ebn, 0x148f5c4ef6513c91n];
 

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import { type Message, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { WireError } from "../../../../../server/lib/proto/wire-error.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { type Message, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { WireError } from "#/server/lib/proto/wire-error.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
 import {
   EncodedEntries,
   encodeMessageFrame,
@@ -14,9 +14,9 @@ import {
   MSGAPP_LINK_HEARTBEAT,
   MsgAppDecoder,
   MsgAppEncoder,
-} from "../../../../../server/consensus/transport/message-codec.ts";
-import { goldenHex, goldenPath } from "../../../../support/harness/golden.ts";
-import { anyMessage } from "../../../../support/storage/raft-arbitraries.ts";
+} from "#/server/consensus/transport/message-codec.ts";
+import { goldenHex, goldenPath } from "#/test/support/harness/golden.ts";
+import { anyMessage } from "#/test/support/storage/raft-arbitraries.ts";
 
 const LEADER_ID = 0x9ee4bcfe6709567fn;
 const FOLLOWER_ID = 0xc1dda8f7168399ban;

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { Socket } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { POLL_INTERVAL_MS } from "../../../../../server/member/tasks/members/version-monitor.ts";
-import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
-import { PEER_SERVER_OPTIONS } from "../../../../../server/consensus/transport/peer-http.ts";
-import { PROBE_INTERVAL_MS } from "../../../../../server/consensus/transport/prober.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { POLL_INTERVAL_MS } from "#/server/member/tasks/members/version-monitor.ts";
+import { PeerClient } from "#/server/consensus/transport/peer-client.ts";
+import { PEER_SERVER_OPTIONS } from "#/server/consensus/transport/peer-http.ts";
+import { PROBE_INTERVAL_MS } from "#/server/consensus/transport/prober.ts";
 
 test.each([
   ["Kvorum, which announces its timeout", PEER_SERVER_OPTIONS],

@@ -1,15 +1,15 @@
 import { request } from "node:http";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { DomainError, type Fault } from "../../../../../server/lib/base/domain-error.ts";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { encodeMessage } from "../../../../../server/lib/proto/raft-codec.ts";
-import { encodeMessageFrame } from "../../../../../server/consensus/transport/message-codec.ts";
-import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
-import { MAX_CALLS } from "../../../../../server/consensus/transport/call-limiter.ts";
-import { peerCalls } from "../../../../../server/consensus/transport/peer-calls.ts";
+import { DomainError, type Fault } from "#/server/lib/base/domain-error.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { encodeMessage } from "#/server/lib/proto/raft-codec.ts";
+import { encodeMessageFrame } from "#/server/consensus/transport/message-codec.ts";
+import { PeerClient } from "#/server/consensus/transport/peer-client.ts";
+import { MAX_CALLS } from "#/server/consensus/transport/call-limiter.ts";
+import { peerCalls } from "#/server/consensus/transport/peer-calls.ts";
 import { RawNodeGroup } from "../raft/raw-node-group.ts";
-import { goldenHex } from "../../../../support/harness/golden.ts";
+import { goldenHex } from "#/test/support/harness/golden.ts";
 import {
   CLUSTER,
   connectedPair,
@@ -20,7 +20,7 @@ import {
   N3,
   silentLogger,
   TestMember,
-} from "../../../../support/network/peer-member.ts";
+} from "#/test/support/network/peer-member.ts";
 
 interface HttpResponse {
   readonly status: number;

@@ -1,11 +1,11 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import type { SnapshotBody } from "../../../../../server/lib/ports/network.ts";
-import { EntryType, MessageType, type Entry, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { MAX_RESPONSE_MS } from "../../../../../server/consensus/transport/proposal-withdrawal.ts";
-import { MAX_QUEUED_BYTES, type StreamKind } from "../../../../../server/consensus/transport/stream-writer.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import type { SnapshotBody } from "#/server/lib/ports/network.ts";
+import { EntryType, MessageType, type Entry, type Message } from "#/server/lib/proto/raft-message.ts";
+import { MAX_RESPONSE_MS } from "#/server/consensus/transport/proposal-withdrawal.ts";
+import { MAX_QUEUED_BYTES, type StreamKind } from "#/server/consensus/transport/stream-writer.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 import {
   CLUSTER,
   connectedPair,
@@ -16,7 +16,7 @@ import {
   N3,
   TestMember,
   waitUntilConnected,
-} from "../../../../support/network/peer-member.ts";
+} from "#/test/support/network/peer-member.ts";
 
 const WAIT_OPTIONS = { timeout: 60_000, interval: 5 };
 const indexes = ({ handlers }: TestMember) => handlers.received.map(({ index }) => index);

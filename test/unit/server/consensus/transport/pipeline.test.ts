@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
-import { isRemovalReport, Pipeline, type PipelineOptions } from "../../../../../server/consensus/transport/pipeline.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { PeerClient } from "#/server/consensus/transport/peer-client.ts";
+import { isRemovalReport, Pipeline, type PipelineOptions } from "#/server/consensus/transport/pipeline.ts";
 
 const SELF = 1n;
 const OTHER = 2n;

@@ -1,20 +1,20 @@
 import dns from "node:dns";
 import { readFileSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { NodeId } from "../../../../../server/lib/base/ids.ts";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { clientTls } from "../../../../../server/security/tls/tls-files.ts";
-import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { clientTls } from "#/server/security/tls/tls-files.ts";
+import { PeerClient } from "#/server/consensus/transport/peer-client.ts";
 import {
   fixedLookup,
   MAX_ADDRESS_AGE_MS,
   PodAddresses,
   sourceAddress,
-} from "../../../../../server/consensus/transport/pod-addresses.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { N1, N2, N3, silentLogger, TestMember, waitUntilConnected } from "../../../../support/network/peer-member.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
+} from "#/server/consensus/transport/pod-addresses.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { N1, N2, N3, silentLogger, TestMember, waitUntilConnected } from "#/test/support/network/peer-member.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 const SUFFIX = "x-peers.pods.test";
 const hostOf = (id: NodeId): string => `x-${id.toString(16)}.${SUFFIX}`;

@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { MAX_RESPONSE_MS, ProposalWithdrawal } from "../../../../../server/consensus/transport/proposal-withdrawal.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { MAX_RESPONSE_MS, ProposalWithdrawal } from "#/server/consensus/transport/proposal-withdrawal.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 function setUp() {
   const clock = new ManualClock();

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { hexId } from "../../../../../server/lib/base/ids.ts";
-import { readSmallFile } from "../../../../../server/storage/disk/durable-file.ts";
-import { KnownLogs, MAX_REMOVED_LOGS } from "../../../../../server/member/data-dir/safeguards/known-logs.ts";
-import { prometheusMetrics } from "../../../../../server/observability/metrics/prometheus-metrics.ts";
-import { N1, N2, N3, silentLogger, TestMember, waitUntilConnected } from "../../../../support/network/peer-member.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { hexId } from "#/server/lib/base/ids.ts";
+import { readSmallFile } from "#/server/storage/disk/durable-file.ts";
+import { KnownLogs, MAX_REMOVED_LOGS } from "#/server/member/data-dir/safeguards/known-logs.ts";
+import { prometheusMetrics } from "#/server/observability/metrics/prometheus-metrics.ts";
+import { N1, N2, N3, silentLogger, TestMember, waitUntilConnected } from "#/test/support/network/peer-member.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 test("a removed member's series leave the metrics, and its late events do not bring them back", async () => {
   const metrics = prometheusMetrics();

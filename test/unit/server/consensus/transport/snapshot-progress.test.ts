@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import type { ClientRequest } from "node:http";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { connectedPair, message, N2 } from "../../../../support/network/peer-member.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { PeerClient } from "#/server/consensus/transport/peer-client.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { connectedPair, message, N2 } from "#/test/support/network/peer-member.ts";
 
 const confState = { voters: [N2], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { createServer, get } from "node:http";
 import { expect, onTestFinished, test } from "vitest";
-import { EntryType, MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { EncodedEntries } from "../../../../../server/consensus/transport/message-codec.ts";
-import { StreamWriter } from "../../../../../server/consensus/transport/stream-writer.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { message, N2 } from "../../../../support/network/peer-member.ts";
+import { EntryType, MessageType } from "#/server/lib/proto/raft-message.ts";
+import { EncodedEntries } from "#/server/consensus/transport/message-codec.ts";
+import { StreamWriter } from "#/server/consensus/transport/stream-writer.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { message, N2 } from "#/test/support/network/peer-member.ts";
 
 test("reports every byte as sent, including those that waited for a slow peer", async () => {
   const server = createServer().listen(0, "127.0.0.1");

@@ -5,7 +5,7 @@ import {
   isBorrowedBuffer,
   MAX_POOLED_BYTES,
   narrowBorrowedBuffer,
-} from "../../../../../server/lib/base/buffer-pool.ts";
+} from "#/server/lib/base/buffer-pool.ts";
 
 test("a released buffer is reused once for a request of about the same length", () => {
   const first = borrowBuffer(1_000_000);

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { byteString, bytesOf } from "../../../../../server/lib/base/byte-string.ts";
-import { compareBytes } from "../../../../../server/lib/base/bytes.ts";
+import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
+import { compareBytes } from "#/server/lib/base/bytes.ts";
 
 const array = fc.uint8Array({ maxLength: 40 });
 

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { compareBytes, concatBytes, equalBytes, isZero } from "../../../../../server/lib/base/bytes.ts";
+import { compareBytes, concatBytes, equalBytes, isZero } from "#/server/lib/base/bytes.ts";
 
 const shortBytes = fc.uint8Array({ maxLength: 4, max: 3 });
 

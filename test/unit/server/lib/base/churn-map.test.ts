@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ChurnMap } from "../../../../../server/lib/base/churn-map.ts";
+import { ChurnMap } from "#/server/lib/base/churn-map.ts";
 
 test("keeps its entries and their order when the underlying map is re-created", () => {
   const [churning, plain] = [new ChurnMap<number, number>(), new Map<number, number>()];

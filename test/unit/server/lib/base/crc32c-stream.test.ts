@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Crc32cStream } from "../../../../../server/lib/base/crc32c-stream.ts";
-import { crc32c } from "../../../../../server/lib/base/crc32c.ts";
+import { Crc32cStream } from "#/server/lib/base/crc32c-stream.ts";
+import { crc32c } from "#/server/lib/base/crc32c.ts";
 
 test("the checksum of a stream is that of its parts together, whenever it is read", async () => {
   const part = fc.tuple(fc.constantFrom(0, 1, 17, 2047, 2048, 2048, 2048, 2049, 20_000), fc.nat(20));

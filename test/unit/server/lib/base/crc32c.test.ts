@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { combineCrc32c, crc32c } from "../../../../../server/lib/base/crc32c.ts";
+import { combineCrc32c, crc32c } from "#/server/lib/base/crc32c.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 

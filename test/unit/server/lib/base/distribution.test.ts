@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { Distribution, doublingBounds } from "../../../../../server/lib/base/distribution.ts";
+import { Distribution, doublingBounds } from "#/server/lib/base/distribution.ts";
 
 describe("a distribution", () => {
   test("counts a value in its bucket and all higher ones, with inclusive bounds", () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Fifo } from "../../../../../server/lib/base/fifo.ts";
+import { Fifo } from "#/server/lib/base/fifo.ts";
 
 test("returns items in insertion order, including after others were taken or filtered out", () => {
   const queue = new Fifo<{ readonly index: number }>();

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { crc32c } from "../../../../../server/lib/base/crc32c.ts";
-import { correctFlippedBit } from "../../../../../server/lib/base/flipped-bit.ts";
+import { crc32c } from "#/server/lib/base/crc32c.ts";
+import { correctFlippedBit } from "#/server/lib/base/flipped-bit.ts";
 
 const anyBytes = fc.uint8Array({ minLength: 1, maxLength: 600 });
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { goDurationText } from "../../../../../server/lib/base/go-duration.ts";
+import { goDurationText } from "#/server/lib/base/go-duration.ts";
 
 test.each([
   [0, "0s"],

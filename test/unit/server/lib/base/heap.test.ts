@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Heap } from "../../../../../server/lib/base/heap.ts";
+import { Heap } from "#/server/lib/base/heap.ts";
 
 test("pops items in sorted order", async () => {
   await fc.assert(

@@ -1,6 +1,6 @@
 import { array, assert, property, uint8Array } from "fast-check";
 import { expect, test } from "vitest";
-import { KeyFingerprints } from "../../../../../server/lib/base/key-fingerprints.ts";
+import { KeyFingerprints } from "#/server/lib/base/key-fingerprints.ts";
 
 test("has no false negatives", async () => {
   await assert(

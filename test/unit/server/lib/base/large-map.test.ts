@@ -1,6 +1,6 @@
 import { assert, property, array, constantFrom, tuple } from "fast-check";
 import { expect, test } from "vitest";
-import { LargeMap } from "../../../../../server/lib/base/large-map.ts";
+import { LargeMap } from "#/server/lib/base/large-map.ts";
 
 const LONG = "a".repeat(16_384);
 const KEYS = Array.from({ length: 40 }, (_, index) => (index % 4 === 0 ? LONG : "") + String(index));

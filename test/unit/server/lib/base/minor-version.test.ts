@@ -1,10 +1,6 @@
 import { expect, test } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import {
-  validateMigrationPlan,
-  parseStoredVersion,
-  storageVersionRow,
-} from "../../../../../server/lib/base/minor-version.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { validateMigrationPlan, parseStoredVersion, storageVersionRow } from "#/server/lib/base/minor-version.ts";
 
 test.each([
   ["3.5.0", "3.6.0", undefined],

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { sortInSlices } from "../../../../../server/lib/base/sort-in-slices.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { sortInSlices } from "#/server/lib/base/sort-in-slices.ts";
 
 test("sorts like toSorted, and is stable", async () => {
   const item = fc.record({ rank: fc.integer({ min: 0, max: 50 }), id: fc.integer() });

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { SortedMap } from "../../../../../server/lib/base/sorted-map.ts";
+import { SortedMap } from "#/server/lib/base/sorted-map.ts";
 
 const key = fc.oneof(
   fc.integer({ min: 0, max: 400 }).map((n) => String(n).padStart(4, "0")),

@@ -10,8 +10,8 @@ import {
   termAt,
   withLandmark,
   type TermHistory,
-} from "../../../../../server/lib/base/term-history.ts";
-import { hasPrimaryLostEntries } from "../../../../../server/consensus/driver/safeguards/history-verdict.ts";
+} from "#/server/lib/base/term-history.ts";
+import { hasPrimaryLostEntries } from "#/server/consensus/driver/safeguards/history-verdict.ts";
 
 /** Builds the history of a log such as "2 2a 3", in which each word is an entry's term and its data. */
 function history(log: string): TermHistory {

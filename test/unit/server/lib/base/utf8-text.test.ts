@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { utf8Text } from "../../../../../server/lib/base/utf8-text.ts";
+import { utf8Text } from "#/server/lib/base/utf8-text.ts";
 
 test.each([
   ["", ""],

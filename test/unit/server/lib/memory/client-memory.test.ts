@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { DataSender } from "../../../../../server/api/http2/data-sender.ts";
-import { HeaderEncoder } from "../../../../../server/api/http2/header-encoder.ts";
-import { Output } from "../../../../../server/api/http2/output.ts";
-import { Stream } from "../../../../../server/api/http2/stream.ts";
-import { SHARE_NAMES } from "../../../../../server/lib/memory/client-memory.ts";
+import { DataSender } from "#/server/api/http2/data-sender.ts";
+import { HeaderEncoder } from "#/server/api/http2/header-encoder.ts";
+import { Output } from "#/server/api/http2/output.ts";
+import { Stream } from "#/server/api/http2/stream.ts";
+import { SHARE_NAMES } from "#/server/lib/memory/client-memory.ts";
 import { MB, testMemory } from "./test-memory.ts";
 
 const LIMITS = { requestBytes: 100 * MB, responseBytes: 100 * MB, maxInputBytes: 400 * MB };

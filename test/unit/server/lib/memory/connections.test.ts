@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from "vitest";
-import { ClientMemory } from "../../../../../server/lib/memory/client-memory.ts";
-import type { ConnectionAccount } from "../../../../../server/lib/memory/connection-account.ts";
-import { POLL_MS, STALL_POLLS, UNLIMITED } from "../../../../../server/lib/memory/client-limits.ts";
-import { ADMIN_HOST_BYTES, MAX_ADMIN_HOSTS } from "../../../../../server/lib/memory/connections.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { ClientMemory } from "#/server/lib/memory/client-memory.ts";
+import type { ConnectionAccount } from "#/server/lib/memory/connection-account.ts";
+import { POLL_MS, STALL_POLLS, UNLIMITED } from "#/server/lib/memory/client-limits.ts";
+import { ADMIN_HOST_BYTES, MAX_ADMIN_HOSTS } from "#/server/lib/memory/connections.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** The budget has room for 672 ordinary connections, and connections are closed above 768. */
 const ORDINARY = 100;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { clientLimits } from "../../../../../server/lib/memory/client-limits.ts";
-import { MAX_INDEX_SHARE, pooledBytes, storeLimits } from "../../../../../server/lib/memory/limits.ts";
+import { clientLimits } from "#/server/lib/memory/client-limits.ts";
+import { MAX_INDEX_SHARE, pooledBytes, storeLimits } from "#/server/lib/memory/limits.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,8 +1,8 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { POLL_MS, SMALL_BYTES } from "../../../../../server/lib/memory/client-limits.ts";
-import { SHORTAGE_PERIOD_MS } from "../../../../../server/lib/memory/response-limit.ts";
+import { POLL_MS, SMALL_BYTES } from "#/server/lib/memory/client-limits.ts";
+import { SHORTAGE_PERIOD_MS } from "#/server/lib/memory/response-limit.ts";
 import { MB, testMemory } from "./test-memory.ts";
 
 const LIMITS = { responseBytes: 60 * MB, maxResponseBytes: 100 * MB };

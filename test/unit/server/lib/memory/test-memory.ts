@@ -1,8 +1,8 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
-import { CallAccount } from "../../../../../server/lib/memory/call-account.ts";
-import { POLL_MS, UNLIMITED } from "../../../../../server/lib/memory/client-limits.ts";
-import { ClientMemory } from "../../../../../server/lib/memory/client-memory.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { CallAccount } from "#/server/lib/memory/call-account.ts";
+import { POLL_MS, UNLIMITED } from "#/server/lib/memory/client-limits.ts";
+import { ClientMemory } from "#/server/lib/memory/client-memory.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 export const MB = 1_000_000;
 

@@ -1,11 +1,6 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { beforeEach, expect, test } from "vitest";
-import {
-  MIN_PROGRESS_BYTES,
-  POLL_MS,
-  SMALL_BYTES,
-  TINY_BYTES,
-} from "../../../../../server/lib/memory/client-limits.ts";
+import { MIN_PROGRESS_BYTES, POLL_MS, SMALL_BYTES, TINY_BYTES } from "#/server/lib/memory/client-limits.ts";
 import { MB, testMemory } from "./test-memory.ts";
 
 let world;

@@ -11,8 +11,8 @@ import {
   TxnRequestSchema,
   Watch,
   WatchRequestSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { decodeRequest, UNUSED_FIELD } from "../../../../../server/lib/proto/decode-request.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { decodeRequest, UNUSED_FIELD } from "#/server/lib/proto/decode-request.ts";
 
 const hex = (text: string): Uint8Array => Buffer.from(text.replaceAll(" ", ""), "hex");
 

@@ -1,8 +1,8 @@
 import { create, fromBinary, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,
@@ -13,22 +13,22 @@ import {
   TxnRequestSchema,
   WatchResponseSchema,
   type TxnRequest,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { concatBytes } from "../../../../../server/lib/base/bytes.ts";
-import { decodeRequest } from "../../../../../server/lib/proto/decode-request.ts";
-import { encodeHeader } from "../../../../../server/lib/proto/header-codec.ts";
-import { tryFastDecodeEntry, encodePutEntry, encodeTxnEntry } from "../../../../../server/lib/proto/entry-codec.ts";
-import { decodeKeepAlive, encodeKeepAliveResponse } from "../../../../../server/lib/proto/keep-alive-codec.ts";
-import { decodeTxn, decodeTxnInSlices } from "../../../../../server/lib/proto/nested-requests.ts";
-import { decodePut, encodePut, encodePutResponse } from "../../../../../server/lib/proto/put-codec.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { concatBytes } from "#/server/lib/base/bytes.ts";
+import { decodeRequest } from "#/server/lib/proto/decode-request.ts";
+import { encodeHeader } from "#/server/lib/proto/header-codec.ts";
+import { tryFastDecodeEntry, encodePutEntry, encodeTxnEntry } from "#/server/lib/proto/entry-codec.ts";
+import { decodeKeepAlive, encodeKeepAliveResponse } from "#/server/lib/proto/keep-alive-codec.ts";
+import { decodeTxn, decodeTxnInSlices } from "#/server/lib/proto/nested-requests.ts";
+import { decodePut, encodePut, encodePutResponse } from "#/server/lib/proto/put-codec.ts";
 import {
   encodeEvents,
   encodeWithSharedEvents,
   encodeWatchResponse,
   watchResponseSize,
-} from "../../../../../server/lib/proto/watch-codec.ts";
-import { decodeRange, encodeRange } from "../../../../../server/lib/proto/range-codec.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+} from "#/server/lib/proto/watch-codec.ts";
+import { decodeRange, encodeRange } from "#/server/lib/proto/range-codec.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const bytes = fc.uint8Array({ maxLength: 40 });
 const int64 = fc.oneof(fc.constant(0n), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }));

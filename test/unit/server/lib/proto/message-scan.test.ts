@@ -6,10 +6,10 @@ import {
   TxnRequestSchema,
   WatchRequestSchema,
   type TxnRequest,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { decodeRequest } from "../../../../../server/lib/proto/decode-request.ts";
-import { hasTooManyObjects, scanMessage } from "../../../../../server/lib/proto/message-scan.ts";
-import { WireError } from "../../../../../server/lib/proto/wire-error.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { decodeRequest } from "#/server/lib/proto/decode-request.ts";
+import { hasTooManyObjects, scanMessage } from "#/server/lib/proto/message-scan.ts";
+import { WireError } from "#/server/lib/proto/wire-error.ts";
 
 /** Repeats a field a million times, which is about the maximum that fits in a request. */
 const repeated = (...field: readonly number[]): Uint8Array =>

@@ -1,8 +1,8 @@
 import { create, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { TxnRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { decodeEntryRequest, decodeTxn } from "../../../../../server/lib/proto/nested-requests.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { decodeEntryRequest, decodeTxn } from "#/server/lib/proto/nested-requests.ts";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 

@@ -5,8 +5,8 @@ import {
   decodeConfChangeV2,
   encodeConfChange,
   encodeConfChangeV2,
-} from "../../../../../server/lib/proto/raft-codec-confchange.ts";
-import { ConfChangeTransition, ConfChangeType } from "../../../../../server/lib/proto/raft-message.ts";
+} from "#/server/lib/proto/raft-codec-confchange.ts";
+import { ConfChangeTransition, ConfChangeType } from "#/server/lib/proto/raft-message.ts";
 
 const id = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });
 const type = fc.constantFrom(...Object.values(ConfChangeType));

@@ -7,7 +7,7 @@ import {
   readSnapshot,
   snapshotSize,
   writeSnapshot,
-} from "../../../../../server/lib/proto/raft-codec-snapshot.ts";
+} from "#/server/lib/proto/raft-codec-snapshot.ts";
 import {
   decodeEntry,
   decodeHardState,
@@ -15,18 +15,18 @@ import {
   encodeEntry,
   encodeHardState,
   encodeMessage,
-} from "../../../../../server/lib/proto/raft-codec.ts";
-import { WireReader, WireWriter } from "../../../../../server/lib/proto/wire.ts";
-import { MessageType } from "../../../../../server/lib/proto/raft-message.ts";
-import { WireError } from "../../../../../server/lib/proto/wire-error.ts";
-import { goldenHex, goldenPath } from "../../../../support/harness/golden.ts";
+} from "#/server/lib/proto/raft-codec.ts";
+import { WireReader, WireWriter } from "#/server/lib/proto/wire.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { WireError } from "#/server/lib/proto/wire-error.ts";
+import { goldenHex, goldenPath } from "#/test/support/harness/golden.ts";
 import {
   anyConfState,
   anyEntry,
   anyHardState,
   anyMessage,
   anySnapshot,
-} from "../../../../support/storage/raft-arbitraries.ts";
+} from "#/test/support/storage/raft-arbitraries.ts";
 
 const n1 = 0x9ee4bcfe6709567fn;
 const n2 = 0xc1dda8f7168399ban;

@@ -1,7 +1,7 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { RangeRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { hasRevisionBounds, isWithinRevisionBounds } from "../../../../../server/lib/proto/revision-bounds.ts";
+import { RangeRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { hasRevisionBounds, isWithinRevisionBounds } from "#/server/lib/proto/revision-bounds.ts";
 
 test.each([
   [{}, true],

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { WireError } from "../../../../../server/lib/proto/wire-error.ts";
-import { bigVarintSize, varintSize, WireReader, WireWriter } from "../../../../../server/lib/proto/wire.ts";
+import { WireError } from "#/server/lib/proto/wire-error.ts";
+import { bigVarintSize, varintSize, WireReader, WireWriter } from "#/server/lib/proto/wire.ts";
 
 const anyNumber = fc.oneof(fc.maxSafeNat(), fc.nat(), fc.nat(300));
 const anyUint64 = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { BackgroundPace } from "../../../../../server/lib/scheduling/background-pace.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { BackgroundPace } from "#/server/lib/scheduling/background-pace.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Runs one slice after each interval, and returns the last one. */
 function lastSlice(intervalsMs, { hasRequests = true, isUrgent = false } = {}) {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { InputScheduler } from "../../../../../server/lib/scheduling/input-scheduler.ts";
-import { TOTAL_INPUT_MS, URGENT_MS } from "../../../../../server/lib/scheduling/limits.ts";
-import { SetupShare } from "../../../../../server/lib/scheduling/setup-share.ts";
-import { SteppedLoop } from "../../../../support/time/stepped-loop.ts";
+import { InputScheduler } from "#/server/lib/scheduling/input-scheduler.ts";
+import { TOTAL_INPUT_MS, URGENT_MS } from "#/server/lib/scheduling/limits.ts";
+import { SetupShare } from "#/server/lib/scheduling/setup-share.ts";
+import { SteppedLoop } from "#/test/support/time/stepped-loop.ts";
 
 /** Creates a scheduler that has used up its time budget for reading input in the current event-loop iteration. */
 function exhaustedScheduler() {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { TOTAL_OUTPUT_MS, URGENT_MS } from "../../../../../server/lib/scheduling/limits.ts";
-import { OutputScheduler } from "../../../../../server/lib/scheduling/output-scheduler.ts";
-import { SetupShare } from "../../../../../server/lib/scheduling/setup-share.ts";
-import { SteppedLoop } from "../../../../support/time/stepped-loop.ts";
+import { TOTAL_OUTPUT_MS, URGENT_MS } from "#/server/lib/scheduling/limits.ts";
+import { OutputScheduler } from "#/server/lib/scheduling/output-scheduler.ts";
+import { SetupShare } from "#/server/lib/scheduling/setup-share.ts";
+import { SteppedLoop } from "#/test/support/time/stepped-loop.ts";
 
 function newScheduler() {
   const loop = new SteppedLoop();

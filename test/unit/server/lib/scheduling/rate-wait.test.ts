@@ -1,14 +1,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import {
-  MAX_RATE_WAIT_MS,
-  MAX_RATE_WAITERS,
-  MAX_RESUMED_RATE_WAITERS,
-} from "../../../../../server/lib/scheduling/limits.ts";
-import { RateLimit } from "../../../../../server/lib/scheduling/rate-limit.ts";
-import { RateWait, takeAvailable, type RateCharge } from "../../../../../server/lib/scheduling/rate-wait.ts";
-import { WaitingMemory } from "../../../../../server/lib/scheduling/waiting-memory.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { MAX_RATE_WAIT_MS, MAX_RATE_WAITERS, MAX_RESUMED_RATE_WAITERS } from "#/server/lib/scheduling/limits.ts";
+import { RateLimit } from "#/server/lib/scheduling/rate-limit.ts";
+import { RateWait, takeAvailable, type RateCharge } from "#/server/lib/scheduling/rate-wait.ts";
+import { WaitingMemory } from "#/server/lib/scheduling/waiting-memory.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 interface Request {
   readonly charges: readonly RateCharge[];

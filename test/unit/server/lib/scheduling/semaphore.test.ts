@@ -1,7 +1,7 @@
 import { getEventListeners } from "node:events";
 import { expect, test } from "vitest";
-import { Semaphore } from "../../../../../server/lib/scheduling/semaphore.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { Semaphore } from "#/server/lib/scheduling/semaphore.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Returns a semaphore whose only slot is taken. */
 function fullSemaphore(): Semaphore {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { InputScheduler } from "../../../../../server/lib/scheduling/input-scheduler.ts";
-import { MIN_SHARE_MS, TOTAL_INPUT_MS } from "../../../../../server/lib/scheduling/limits.ts";
-import { SetupShare } from "../../../../../server/lib/scheduling/setup-share.ts";
-import { SteppedLoop } from "../../../../support/time/stepped-loop.ts";
+import { InputScheduler } from "#/server/lib/scheduling/input-scheduler.ts";
+import { MIN_SHARE_MS, TOTAL_INPUT_MS } from "#/server/lib/scheduling/limits.ts";
+import { SetupShare } from "#/server/lib/scheduling/setup-share.ts";
+import { SteppedLoop } from "#/test/support/time/stepped-loop.ts";
 
 test.each([
   [[], TOTAL_INPUT_MS],

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { TimeSlice } from "../../../../../server/lib/scheduling/time-slice.ts";
-import { SteppedLoop } from "../../../../support/time/stepped-loop.ts";
+import { TimeSlice } from "#/server/lib/scheduling/time-slice.ts";
+import { SteppedLoop } from "#/test/support/time/stepped-loop.ts";
 
 test("a loop yields after each slice, and the time that it spends waiting does not count", async () => {
   const loop = new SteppedLoop();

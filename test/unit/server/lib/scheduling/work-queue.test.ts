@@ -5,10 +5,10 @@ import {
   SHORT_WORK,
   SLICED_WORK,
   type QueueLimits,
-} from "../../../../../server/lib/scheduling/limits.ts";
-import { requestWork } from "../../../../../server/lib/scheduling/request-work.ts";
-import { WorkQueue, type Cancellable } from "../../../../../server/lib/scheduling/work-queue.ts";
-import { SteppedLoop } from "../../../../support/time/stepped-loop.ts";
+} from "#/server/lib/scheduling/limits.ts";
+import { requestWork } from "#/server/lib/scheduling/request-work.ts";
+import { WorkQueue, type Cancellable } from "#/server/lib/scheduling/work-queue.ts";
+import { SteppedLoop } from "#/test/support/time/stepped-loop.ts";
 
 function queueWith(limits: QueueLimits) {
   const loop = new SteppedLoop();

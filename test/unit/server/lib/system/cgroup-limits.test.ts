@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { cgroupFreeTasks, cgroupMemoryLimit } from "../../../../../server/lib/system/cgroup-limits.ts";
+import { cgroupFreeTasks, cgroupMemoryLimit } from "#/server/lib/system/cgroup-limits.ts";
 
 const V1_UNLIMITED = "9223372036854771712\n";
 const V1 = "5:cpu,cpuacct:/docker/abc\n4:memory:/docker/abc\n0::/\n";

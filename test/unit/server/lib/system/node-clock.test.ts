@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
 
 test("monotonic time never decreases, and Unix time is later than the start of 2025", () => {
   const first = nodeClock.monotonicMs();

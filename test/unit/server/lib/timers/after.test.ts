@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import { realTiming } from "../../../../../server/client/timing.ts";
-import { after, every } from "../../../../../server/lib/timers/after.ts";
-import { pause } from "../../../../../server/lib/timers/pause.ts";
+import { realTiming } from "#/server/client/timing.ts";
+import { after, every } from "#/server/lib/timers/after.ts";
+import { pause } from "#/server/lib/timers/pause.ts";
 
 const MONTH_MS = 30 * 24 * 3_600_000;
 

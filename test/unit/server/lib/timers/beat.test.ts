@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { memberClock } from "../../../../../server/lib/system/node-clock.ts";
-import { ROUGHLY } from "../../../../../server/lib/ports/clock.ts";
-import { after, every } from "../../../../../server/lib/timers/after.ts";
-import { BEAT_MS } from "../../../../../server/lib/timers/beat.ts";
+import { memberClock } from "#/server/lib/system/node-clock.ts";
+import { ROUGHLY } from "#/server/lib/ports/clock.ts";
+import { after, every } from "#/server/lib/timers/after.ts";
+import { BEAT_MS } from "#/server/lib/timers/beat.ts";
 
 describe("on virtual time", () => {
   let timers;

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Deadline } from "../../../../../server/lib/timers/deadline.ts";
+import { Deadline } from "#/server/lib/timers/deadline.ts";
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => {

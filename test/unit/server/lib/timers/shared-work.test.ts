@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sharedWork } from "../../../../../server/lib/timers/shared-work.ts";
+import { sharedWork } from "#/server/lib/timers/shared-work.ts";
 
 test("callers that arrive during a run share the next run, so no result is older than its request", async () => {
   let startedRuns = 0;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseAnonymousBytes } from "../../../../../server/lib/v8/anonymous-memory.ts";
+import { parseAnonymousBytes } from "#/server/lib/v8/anonymous-memory.ts";
 
 test.each([
   ["Linux", "VmRSS:\t    9000 kB\nRssAnon:\t    2000 kB\n", 2000],

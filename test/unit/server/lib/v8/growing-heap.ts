@@ -1,8 +1,8 @@
 import { constants } from "node:perf_hooks";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { GCProfiler } from "node:v8";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { collectYoungAfter } from "../../../../../server/lib/v8/young-collection.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { collectYoungAfter } from "#/server/lib/v8/young-collection.ts";
 
 /*
  * Grows the heap through five full garbage collections while it requests collections of the young generation. Prints

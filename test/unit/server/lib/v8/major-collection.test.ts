@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { NODE_FLAGS } from "../../../../../tools/build/launcher.ts";
+import { NODE_FLAGS } from "#/tools/build/launcher.ts";
 
 test.each([
   ["", ""],

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { MemoryPressure } from "../../../../../server/lib/v8/memory-pressure.ts";
+import { MemoryPressure } from "#/server/lib/v8/memory-pressure.ts";
 
 const MIB = 2 ** 20;
 

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { MemoryRelease } from "../../../../../server/lib/v8/memory-release.ts";
-import { NODE_FLAGS } from "../../../../../tools/build/launcher.ts";
+import { MemoryRelease } from "#/server/lib/v8/memory-release.ts";
+import { NODE_FLAGS } from "#/tools/build/launcher.ts";
 
 const MIB = 1024 * 1024;
 

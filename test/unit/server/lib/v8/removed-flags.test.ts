@@ -1,6 +1,6 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { LAST_NODE_WITH_FLAG } from "../../../../../server/lib/v8/removed-flags.ts";
+import { LAST_NODE_WITH_FLAG } from "#/server/lib/v8/removed-flags.ts";
 
 /** Tunes the collector in a process that reports this version of Node, and returns the flags that it has set. */
 function flagsSetOn(version: string): { readonly flags: readonly string[]; readonly stderr: string } {

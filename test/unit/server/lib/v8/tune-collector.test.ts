@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { expect, test } from "vitest";
-import { growingPercent, StreamingDetector } from "../../../../../server/lib/v8/tune-collector.ts";
-import { NODE_FLAGS } from "../../../../../tools/build/launcher.ts";
+import { growingPercent, StreamingDetector } from "#/server/lib/v8/tune-collector.ts";
+import { NODE_FLAGS } from "#/tools/build/launcher.ts";
 
 function evaluate(flags: readonly string[], program: string): string {
   return execFileSync(process.execPath, [...flags, "--eval", program], { encoding: "utf8" }).trim();

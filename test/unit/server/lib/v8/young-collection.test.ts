@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { promisify } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
-import { collectYoungAfter } from "../../../../../server/lib/v8/young-collection.ts";
+import { collectYoungAfter } from "#/server/lib/v8/young-collection.ts";
 
 const v8 = vi.hoisted(() => ({ onCollected: () => undefined }));
 
 // This module is mocked because V8 may start the marking phase of a full collection in this process at any time. The
 // last test runs the real module in a separate process.
-vi.mock("../../../../../server/lib/v8/major-marking.ts", () => ({
+vi.mock("#/server/lib/v8/major-marking.ts", () => ({
   MajorMarking: class {
     constructor(onCollected) {
       v8.onCollected = onCollected;

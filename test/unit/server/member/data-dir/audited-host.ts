@@ -1,11 +1,11 @@
-import { COMPATIBILITIES } from "../../../../../server/lib/base/compatibility.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { recover } from "../../../../../server/member/data-dir/recover.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { SimulatedStores } from "../../../../simulation/server/member/simulated-stores.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { MACHINE_OPTIONS } from "../../../../support/storage/test-machine.ts";
+import { COMPATIBILITIES } from "#/server/lib/base/compatibility.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { recover } from "#/server/member/data-dir/recover.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { SimulatedStores } from "#/test/simulation/server/member/simulated-stores.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { MACHINE_OPTIONS } from "#/test/support/storage/test-machine.ts";
 import { watchOrder } from "./watch-order.ts";
 
 const SEGMENT_BYTES = 4096;

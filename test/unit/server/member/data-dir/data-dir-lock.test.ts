@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { expect, test } from "vitest";
-import { hasOwnWalLock, lockDataDir, lockMemberFolder } from "../../../../../server/member/data-dir/data-dir-lock.ts";
-import { dataFolder, lockPath } from "../../../../../server/member/data-dir/data-folder.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { hasOwnWalLock, lockDataDir, lockMemberFolder } from "#/server/member/data-dir/data-dir-lock.ts";
+import { dataFolder, lockPath } from "#/server/member/data-dir/data-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 import { watchOrder } from "./watch-order.ts";
 
 const lock = (folder: string) => nodeDisk.lock(lockPath(folder));

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { DATA_FORMAT } from "../../../../../server/member/data-dir/format-file.ts";
-import { prepareDataFolder } from "../../../../../server/member/data-dir/prepare-data-folder.ts";
-import { removeLeftovers } from "../../../../../server/member/data-dir/store/store-folders.ts";
-import { readSmallFile, writeDurableFile } from "../../../../../server/storage/disk/durable-file.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { WRITTEN_FORMAT } from "../../../../../operator/controllers/image-format.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { DATA_FORMAT } from "#/server/member/data-dir/format-file.ts";
+import { prepareDataFolder } from "#/server/member/data-dir/prepare-data-folder.ts";
+import { removeLeftovers } from "#/server/member/data-dir/store/store-folders.ts";
+import { readSmallFile, writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { WRITTEN_FORMAT } from "#/operator/controllers/image-format.ts";
 
 describe("the data directory", () => {
   test("a new data directory and its parent directories survive a power cut", async () => {

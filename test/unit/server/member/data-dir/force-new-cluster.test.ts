@@ -1,20 +1,16 @@
 import { expect, test } from "vitest";
-import { forceNewCluster } from "../../../../../server/member/data-dir/force-new-cluster.ts";
-import type { RecoveredLog } from "../../../../../server/lib/ports/log.ts";
+import { forceNewCluster } from "#/server/member/data-dir/force-new-cluster.ts";
+import type { RecoveredLog } from "#/server/lib/ports/log.ts";
 import {
   ConfChangeTransition,
   ConfChangeType,
   EntryType,
   type ConfState,
   type Entry,
-} from "../../../../../server/lib/proto/raft-message.ts";
-import {
-  confChangeOfEntry,
-  entryOfConfChange,
-  leaveJointChange,
-} from "../../../../../server/consensus/raft/conf-change.ts";
-import type { WalAppend } from "../../../../../server/storage/wal/wal.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
+} from "#/server/lib/proto/raft-message.ts";
+import { confChangeOfEntry, entryOfConfChange, leaveJointChange } from "#/server/consensus/raft/conf-change.ts";
+import type { WalAppend } from "#/server/storage/wal/wal.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 const SELF = 1n;
 const EMPTY: ConfState = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };

@@ -1,7 +1,7 @@
-import type { OwnerFile } from "../../../../../server/member/data-dir/permits/owner-file.ts";
-import type { AdoptPermit, JoinPermit, Permit } from "../../../../../server/member/data-dir/permits/permit.ts";
-import type { RestoredMarker } from "../../../../../server/member/data-dir/restore/restored-marker.ts";
-import type { VolumeContents, VolumeFile } from "../../../../../server/member/data-dir/permits/volume-verdict.ts";
+import type { OwnerFile } from "#/server/member/data-dir/permits/owner-file.ts";
+import type { AdoptPermit, JoinPermit, Permit } from "#/server/member/data-dir/permits/permit.ts";
+import type { RestoredMarker } from "#/server/member/data-dir/restore/restored-marker.ts";
+import type { VolumeContents, VolumeFile } from "#/server/member/data-dir/permits/volume-verdict.ts";
 
 /**
  * The pod that every permit and volume in these tests is checked against. A permit is the operator's signed, single-use

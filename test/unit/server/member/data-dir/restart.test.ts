@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
-import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../../../../server/storage/backend/buckets.ts";
-import { uint64Bytes } from "../../../../../server/storage/backend/uint64.ts";
-import { storeFolder } from "../../../../../server/member/data-dir/store/store-folders.ts";
-import { writeDurableFile } from "../../../../../server/storage/disk/durable-file.ts";
-import { EMPTY_ORIGIN } from "../../../../../server/member/data-dir/safeguards/data-origin.ts";
+import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "#/server/storage/backend/buckets.ts";
+import { uint64Bytes } from "#/server/storage/backend/uint64.ts";
+import { storeFolder } from "#/server/member/data-dir/store/store-folders.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { EMPTY_ORIGIN } from "#/server/member/data-dir/safeguards/data-origin.ts";
 import {
   readLogIdentity,
   readStoreIdentity,
   writeLogIdentity,
-} from "../../../../../server/member/data-dir/safeguards/identity-marker.ts";
-import { hasStoredMembership } from "../../../../../server/member/data-dir/safeguards/inspect-data.ts";
-import { surveyWal } from "../../../../../server/member/data-dir/wal-survey.ts";
-import { damageOf } from "../../../../../server/lib/ports/damage-error.ts";
-import { DAMAGE_ADVICE, WAL_DAMAGE_ADVICE } from "../../../../../server/lib/ports/disk-error.ts";
-import { WireError } from "../../../../../server/lib/proto/wire-error.ts";
+} from "#/server/member/data-dir/safeguards/identity-marker.ts";
+import { hasStoredMembership } from "#/server/member/data-dir/safeguards/inspect-data.ts";
+import { surveyWal } from "#/server/member/data-dir/wal-survey.ts";
+import { damageOf } from "#/server/lib/ports/damage-error.ts";
+import { DAMAGE_ADVICE, WAL_DAMAGE_ADVICE } from "#/server/lib/ports/disk-error.ts";
+import { WireError } from "#/server/lib/proto/wire-error.ts";
 import { AuditedHost, FAILURE } from "./audited-host.ts";
 import { puts } from "./conversion/conversion-host.ts";
 

@@ -1,22 +1,19 @@
-import { ALL_BUCKETS } from "../../../../../server/storage/backend/buckets.ts";
-import { byteString } from "../../../../../server/lib/base/byte-string.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { newClusterIdentity } from "../../../../../server/member/data-dir/bootstrap/bootstrap.ts";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { prepareDataFolder } from "../../../../../server/member/data-dir/prepare-data-folder.ts";
-import {
-  writeLogIdentity,
-  writeStoreIdentity,
-} from "../../../../../server/member/data-dir/safeguards/identity-marker.ts";
-import { saveFirstIndex } from "../../../../../server/member/data-dir/store/index-pages.ts";
-import { storeFolder } from "../../../../../server/member/data-dir/store/store-folders.ts";
-import { encodeWalMetadata } from "../../../../../server/member/data-dir/wal-survey.ts";
-import { confChangeOfEntry } from "../../../../../server/consensus/raft/conf-change.ts";
-import { EntryType } from "../../../../../server/lib/proto/raft-message.ts";
-import { Wal } from "../../../../../server/storage/wal/wal.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
+import { ALL_BUCKETS } from "#/server/storage/backend/buckets.ts";
+import { byteString } from "#/server/lib/base/byte-string.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { newClusterIdentity } from "#/server/member/data-dir/bootstrap/bootstrap.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { prepareDataFolder } from "#/server/member/data-dir/prepare-data-folder.ts";
+import { writeLogIdentity, writeStoreIdentity } from "#/server/member/data-dir/safeguards/identity-marker.ts";
+import { saveFirstIndex } from "#/server/member/data-dir/store/index-pages.ts";
+import { storeFolder } from "#/server/member/data-dir/store/store-folders.ts";
+import { encodeWalMetadata } from "#/server/member/data-dir/wal-survey.ts";
+import { confChangeOfEntry } from "#/server/consensus/raft/conf-change.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 import { requestEntry } from "./conversion/conversion-host.ts";
 
 const SEGMENT_BYTES = 16 * 1024;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { writeDurableFile } from "../../../../../server/storage/disk/durable-file.ts";
-import { verifyData } from "../../../../../server/member/data-dir/verify-data.ts";
-import { DamageError } from "../../../../../server/lib/ports/damage-error.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { verifyData } from "#/server/member/data-dir/verify-data.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
 import { put, stoppedMember } from "./stopped-member.ts";
 import { watchOrder } from "./watch-order.ts";
 

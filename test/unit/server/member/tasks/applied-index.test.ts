@@ -1,6 +1,6 @@
 import { expect, test, vi } from "vitest";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const stateOf = (promise) =>
   Promise.race([promise.catch(({ fault }) => fault), new Promise((resolve) => setImmediate(resolve, "waiting"))]);

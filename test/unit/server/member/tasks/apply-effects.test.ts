@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { AlarmType } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { ApplyEffects } from "../../../../../server/member/tasks/apply-effects.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { ApplyEffects } from "#/server/member/tasks/apply-effects.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Member 1. `calls` lists what it asks of its components. */
 function setUp() {

@@ -1,10 +1,10 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { EntryType } from "../../../../../server/lib/proto/raft-message.ts";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { ApplyQueue } from "../../../../../server/member/tasks/apply-queue.ts";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { ApplyQueue } from "#/server/member/tasks/apply-queue.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const KEYS = 1100;
 

@@ -1,21 +1,21 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import type { Outcome } from "../../../../../server/state/apply/outcome.ts";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import { DamageError } from "../../../../../server/lib/ports/damage-error.ts";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { ApplyQueue } from "../../../../../server/member/tasks/apply-queue.ts";
-import type { Proposals } from "../../../../../server/member/tasks/proposals.ts";
-import type { StoreFlusher } from "../../../../../server/member/tasks/store/store-flusher.ts";
-import type { StoreReader } from "../../../../../server/member/tasks/store/store-reader.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
-import { memberJson } from "../../../../../server/state/cluster/member-json.ts";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { Compare_CompareTarget as CompareTarget } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { encodeConfChange, encodeConfChangeV2 } from "../../../../../server/lib/proto/raft-codec-confchange.ts";
-import { ConfChangeType, EntryType, type Entry } from "../../../../../server/lib/proto/raft-message.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { bytes, TestMachine, type RequestInit } from "../../../../support/storage/test-machine.ts";
+import type { Outcome } from "#/server/state/apply/outcome.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { ApplyQueue } from "#/server/member/tasks/apply-queue.ts";
+import type { Proposals } from "#/server/member/tasks/proposals.ts";
+import type { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import type { StoreReader } from "#/server/member/tasks/store/store-reader.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { memberJson } from "#/server/state/cluster/member-json.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { Compare_CompareTarget as CompareTarget } from "#/server/lib/proto/gen/rpc_pb.js";
+import { encodeConfChange, encodeConfChangeV2 } from "#/server/lib/proto/raft-codec-confchange.ts";
+import { ConfChangeType, EntryType, type Entry } from "#/server/lib/proto/raft-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { bytes, TestMachine, type RequestInit } from "#/test/support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

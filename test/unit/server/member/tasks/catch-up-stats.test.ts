@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { CatchUpStats } from "../../../../../server/member/tasks/catch-up-stats.ts";
+import { CatchUpStats } from "#/server/member/tasks/catch-up-stats.ts";
 
 test("of two steps that overlap, the later one is shown until it ends, and the bytes of both count", () => {
   const stats = new CatchUpStats();

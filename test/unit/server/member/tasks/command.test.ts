@@ -1,13 +1,13 @@
 import { create, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { TxnRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { decodeTxn, decodeTxnInSlices } from "../../../../../server/lib/proto/nested-requests.ts";
-import { encodeCommand } from "../../../../../server/member/tasks/command.ts";
-import { encodeFreely, LIBERTIES } from "../../../../support/clients/free-encoding.ts";
-import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { decodeTxn, decodeTxnInSlices } from "#/server/lib/proto/nested-requests.ts";
+import { encodeCommand } from "#/server/member/tasks/command.ts";
+import { encodeFreely, LIBERTIES } from "#/test/support/clients/free-encoding.ts";
+import { TEST_SEED } from "#/test/support/harness/test-seed.ts";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 

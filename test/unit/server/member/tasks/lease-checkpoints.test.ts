@@ -1,15 +1,15 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { Impairment } from "../../../../../server/member/tasks/impairment.ts";
-import { LeaseExpiry } from "../../../../../server/member/tasks/lease-expiry.ts";
-import { SLICED_WORK } from "../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../server/lib/scheduling/work-queue.ts";
-import { TestLeadership } from "../../../../support/members/test-leadership.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { Impairment } from "#/server/member/tasks/impairment.ts";
+import { LeaseExpiry } from "#/server/member/tasks/lease-expiry.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 test.each([
   [true, ["leaseCheckpoint", "leaseRevoke"]],

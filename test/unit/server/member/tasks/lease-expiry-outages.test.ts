@@ -1,14 +1,14 @@
 import { expect, test, vi } from "vitest";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { Impairment } from "../../../../../server/member/tasks/impairment.ts";
-import { LeaseExpiry } from "../../../../../server/member/tasks/lease-expiry.ts";
-import { NodeStats } from "../../../../../server/member/tasks/node-stats.ts";
-import { SLICED_WORK } from "../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../server/lib/scheduling/work-queue.ts";
-import { FakeConfirmation, TestLeadership } from "../../../../support/members/test-leadership.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { Impairment } from "#/server/member/tasks/impairment.ts";
+import { LeaseExpiry } from "#/server/member/tasks/lease-expiry.ts";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { FakeConfirmation, TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** A new leader whose only lease expires after 11 s. */
 function setUp({ leader = 1n, hasLease = true, ...options } = {}) {

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { LeaseRequests } from "../../../../../server/member/tasks/lease-requests.ts";
-import { INTERNAL_CONTEXT } from "../../../../../server/member/tasks/proposals.ts";
-import { SLICED_WORK } from "../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../server/lib/scheduling/work-queue.ts";
-import { FakeConfirmation, TestLeadership } from "../../../../support/members/test-leadership.ts";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { LeaseRequests } from "#/server/member/tasks/lease-requests.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { FakeConfirmation, TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Sets up a leader that has granted lease 7. */
 function setUp() {

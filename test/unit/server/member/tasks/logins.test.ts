@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { AppliedIndex } from "../../../../../server/member/tasks/applied-index.ts";
-import { Logins } from "../../../../../server/member/tasks/logins.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { Logins } from "#/server/member/tasks/logins.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const TTL_MS = 300_000;
 const TIMEOUT_MS = 7000;

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { PutRequestSchema, TxnRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { encodeCommand, type Command } from "../../../../../server/member/tasks/command.ts";
-import { mayCommitEarly } from "../../../../../server/member/tasks/may-commit-early.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { PutRequestSchema, TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { encodeCommand, type Command } from "#/server/member/tasks/command.ts";
+import { mayCommitEarly } from "#/server/member/tasks/may-commit-early.ts";
 
 const encode = (command: Command) => encodeCommand(command, 1n << 63n, { username: "root", revision: 3 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { parseMemberContext } from "../../../../../server/state/cluster/member-json.ts";
-import { EMPTY_CONF_STATE } from "../../../../../server/member/data-dir/bootstrap/first-start.ts";
-import { MemberRowCorrector } from "../../../../../server/member/tasks/snapshots/member-row-corrector.ts";
+import { parseMemberContext } from "#/server/state/cluster/member-json.ts";
+import { EMPTY_CONF_STATE } from "#/server/member/data-dir/bootstrap/first-start.ts";
+import { MemberRowCorrector } from "#/server/member/tasks/snapshots/member-row-corrector.ts";
 
 const row = (bucket: string, id: number, isLearner = false) => ({
   bucket,

@@ -1,13 +1,13 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test, vi } from "vitest";
-import { RangeRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { ApplyStats } from "../../../../../server/member/tasks/apply-stats.ts";
-import { HeartbeatMonitor } from "../../../../../server/consensus/driver/heartbeat-monitor.ts";
-import { NodeStats } from "../../../../../server/member/tasks/node-stats.ts";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { MessageType, type Message } from "../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../server/consensus/raft/make-message.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { RangeRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { ApplyStats } from "#/server/member/tasks/apply-stats.ts";
+import { HeartbeatMonitor } from "#/server/consensus/driver/heartbeat-monitor.ts";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { MessageType, type Message } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 describe("ApplyStats", () => {
   test.each([

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { createPeerRequestHandlers } from "../../../../../server/member/tasks/peer-request-handlers.ts";
+import { createPeerRequestHandlers } from "#/server/member/tasks/peer-request-handlers.ts";
 
 const membership = () => ({ members: [], downgrade: { isEnabled: false } });
 const later = (action) => () => new Promise(setImmediate).then(action);

@@ -1,18 +1,18 @@
 import { beforeEach, describe, expect, test } from "vitest";
 import { fromBinary } from "@bufbuild/protobuf";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import type { Outcome } from "../../../../../server/state/apply/outcome.ts";
-import type { DomainError } from "../../../../../server/lib/base/domain-error.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import type { Outcome } from "#/server/state/apply/outcome.ts";
+import type { DomainError } from "#/server/lib/base/domain-error.ts";
 import {
   MAX_QUEUED_BYTES,
   MAX_QUEUED_PROPOSALS,
   Proposals,
   type RequestContext,
-} from "../../../../../server/member/tasks/proposals.ts";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { encodeCommand } from "../../../../../server/member/tasks/command.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { bytes } from "../../../../support/storage/test-machine.ts";
+} from "#/server/member/tasks/proposals.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { encodeCommand } from "#/server/member/tasks/command.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 
 const OUTCOME: Outcome = { index: 1, response: undefined, fault: undefined, changes: [], revision: 1, applyEvents: [] };
 

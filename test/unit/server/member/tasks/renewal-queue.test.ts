@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { MAX_FILL_MS, RenewalQueue } from "../../../../../server/member/tasks/renewal-queue.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { MAX_FILL_MS, RenewalQueue } from "#/server/member/tasks/renewal-queue.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const settle = () => new Promise((resolve) => setImmediate(resolve));
 

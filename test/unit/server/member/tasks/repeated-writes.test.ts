@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import { Proposals } from "../../../../../server/member/tasks/proposals.ts";
-import { FailingCluster, faults } from "../../../../simulation/server/member/failing-cluster.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { Proposals } from "#/server/member/tasks/proposals.ts";
+import { FailingCluster, faults } from "#/test/simulation/server/member/failing-cluster.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 test("a write that its client is told to repeat elsewhere is never submitted", async () => {
   let id = 0n;

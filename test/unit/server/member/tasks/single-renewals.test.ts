@@ -1,11 +1,7 @@
 import { expect, test } from "vitest";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import {
-  MAX_PIPELINED_CALLS,
-  MAX_SINGLE_CALLS,
-  SingleRenewals,
-} from "../../../../../server/member/tasks/single-renewals.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { MAX_PIPELINED_CALLS, MAX_SINGLE_CALLS, SingleRenewals } from "#/server/member/tasks/single-renewals.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const settle = async () => {
   for (let iteration = 0; iteration < 2; iteration++) await new Promise((resolve) => setImmediate(resolve));

@@ -2,12 +2,12 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { VERIFY_STEP_BYTES } from "../../../../../server/storage/backend/verification.ts";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { storeFolder } from "../../../../../server/member/data-dir/store/store-folders.ts";
-import { DataVerifier } from "../../../../../server/member/verification/data-verifier.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
+import { VERIFY_STEP_BYTES } from "#/server/storage/backend/verification.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { storeFolder } from "#/server/member/data-dir/store/store-folders.ts";
+import { DataVerifier } from "#/server/member/verification/data-verifier.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 const DAY_MS = 24 * 3600 * 1000;
 const LOST = { file: "000001.val", reason: "the value file is missing" };

@@ -1,10 +1,10 @@
 import { mkdirSync } from "node:fs";
 import { rename } from "node:fs/promises";
 import { expect, test, vi } from "vitest";
-import { dataFolder } from "../../../../../server/member/data-dir/data-folder.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { VerificationFile } from "../../../../../server/member/verification/verification-file.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { VerificationFile } from "#/server/member/verification/verification-file.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("a save that still waits in the thread pool does not replace the record of an exit", async () => {
   const folder = dataFolder(tempFolder(), undefined);

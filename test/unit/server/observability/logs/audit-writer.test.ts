@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { AuditWriter, MAX_QUEUED_AUDIT_BYTES } from "../../../../../server/observability/logs/audit-writer.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { AuditWriter, MAX_QUEUED_AUDIT_BYTES } from "#/server/observability/logs/audit-writer.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** A writer whose output accepts `output.capacity` more bytes. Beyond them it is full, or fails with `output.error`. */
 function writerWithOutput() {

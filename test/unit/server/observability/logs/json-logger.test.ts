@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { jsonLogger } from "../../../../../server/observability/logs/json-logger.ts";
-import { LogSampler } from "../../../../../server/observability/logs/log-sampler.ts";
+import { jsonLogger } from "#/server/observability/logs/json-logger.ts";
+import { LogSampler } from "#/server/observability/logs/log-sampler.ts";
 
 test("truncates long fields and samples repeated messages so that a client cannot flood the log", () => {
   const lines: string[] = [];

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { jsonLogger } from "../../../../../server/observability/logs/json-logger.ts";
-import { logDestination } from "../../../../../server/observability/logs/log-destination.ts";
+import { jsonLogger } from "#/server/observability/logs/json-logger.ts";
+import { logDestination } from "#/server/observability/logs/log-destination.ts";
 
 function outputs(count: number) {
   const lines: string[][] = Array.from({ length: count }, () => []);

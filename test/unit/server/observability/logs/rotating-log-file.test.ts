@@ -2,10 +2,10 @@ import { closeSync, openSync, readdirSync, readFileSync, renameSync, rmSync, wri
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 import { expect, onTestFinished, test } from "vitest";
-import { rotateLogFile } from "../../../../../server/observability/logs/log-backups.ts";
-import { RotatingLogFile } from "../../../../../server/observability/logs/rotating-log-file.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { waitUntil } from "../../../../support/time/wait-until.ts";
+import { rotateLogFile } from "#/server/observability/logs/log-backups.ts";
+import { RotatingLogFile } from "#/server/observability/logs/rotating-log-file.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const KEEP_ALL = { maxAgeDays: 0, maxBackups: 0, isLocalTime: false, isCompressed: false };
 const ROTATED_FILE_NAME = /^etcd-\d{4}-\d{2}-\d{2}T\d{2}-\d{2}-\d{2}\.\d{3}\.log$/;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { callMetrics, type CallMetrics } from "../../../../../server/observability/metrics/call-metrics.ts";
-import { prometheusMetrics } from "../../../../../server/observability/metrics/prometheus-metrics.ts";
+import { callMetrics, type CallMetrics } from "#/server/observability/metrics/call-metrics.ts";
+import { prometheusMetrics } from "#/server/observability/metrics/prometheus-metrics.ts";
 
 const put = { path: "/etcdserverpb.KV/Put", service: "etcdserverpb.KV", name: "Put", kind: "unary" } as const;
 const watch = {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ClientVersions } from "../../../../../server/observability/metrics/client-versions.ts";
+import { ClientVersions } from "#/server/observability/metrics/client-versions.ts";
 
 test("does not use an overly long version as a label", () => {
   const versions = new ClientVersions();

@@ -1,8 +1,8 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { sampleLines } from "../../../../../operator/types/metrics-text.ts";
-import { observeEventLoopDelay } from "../../../../../server/observability/metrics/event-loop-delay.ts";
-import { prometheusMetrics } from "../../../../../server/observability/metrics/prometheus-metrics.ts";
+import { sampleLines } from "#/operator/types/metrics-text.ts";
+import { observeEventLoopDelay } from "#/server/observability/metrics/event-loop-delay.ts";
+import { prometheusMetrics } from "#/server/observability/metrics/prometheus-metrics.ts";
 
 const BLOCKED_MS = 300;
 

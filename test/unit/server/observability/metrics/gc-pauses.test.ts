@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { GcPauses } from "../../../../../server/observability/metrics/gc-pauses.ts";
+import { GcPauses } from "#/server/observability/metrics/gc-pauses.ts";
 
 const MINUTE_MS = 60_000;
 

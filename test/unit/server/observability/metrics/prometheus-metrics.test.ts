@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { prometheusMetrics } from "../../../../../server/observability/metrics/prometheus-metrics.ts";
+import { prometheusMetrics } from "#/server/observability/metrics/prometheus-metrics.ts";
 
 const scrapeLines = async (metrics: ReturnType<typeof prometheusMetrics>) => (await metrics.text()).text.split("\n");
 

@@ -2,7 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { PprofEndpoints } from "../../../../../server/observability/profiles/pprof-endpoints.ts";
+import { PprofEndpoints } from "#/server/observability/profiles/pprof-endpoints.ts";
 
 /** Serves a profiler that only waits, on a server that keeps half-closed connections open as the client port does. */
 async function serve() {

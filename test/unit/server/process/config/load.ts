@@ -1,7 +1,7 @@
-import { loadConfig } from "../../../../../server/process/config/load-config.ts";
-import type { LoadedConfig } from "../../../../../server/process/config/load-config.ts";
-import type { Config } from "../../../../../server/process/config/config.ts";
-import type { ConfigRefusal } from "../../../../../server/process/config/refusal.ts";
+import { loadConfig } from "#/server/process/config/load-config.ts";
+import type { LoadedConfig } from "#/server/process/config/load-config.ts";
+import type { Config } from "#/server/process/config/config.ts";
+import type { ConfigRefusal } from "#/server/process/config/refusal.ts";
 
 interface LoadOptions {
   readonly env?: Readonly<Record<string, string>>;

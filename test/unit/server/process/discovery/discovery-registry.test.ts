@@ -5,7 +5,7 @@ import {
   isClusterFull,
   parseClusterSize,
   registryKeys,
-} from "../../../../../server/process/discovery/discovery-registry.ts";
+} from "#/server/process/discovery/discovery-registry.ts";
 
 const member = (key: string, createRevision: number, peers = `${key}=http://${key}:1`) => ({
   key,

@@ -1,13 +1,9 @@
 import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { expect, onTestFinished, test } from "vitest";
-import {
-  dnsMembers,
-  type DnsDiscoveryOptions,
-  type NameResolver,
-} from "../../../../../server/process/discovery/dns-members.ts";
-import { parseServerUrls } from "../../../../../server/process/config/values/server-url.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
+import { dnsMembers, type DnsDiscoveryOptions, type NameResolver } from "#/server/process/discovery/dns-members.ts";
+import { parseServerUrls } from "#/server/process/config/values/server-url.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 type Records = Readonly<Record<string, readonly { readonly name: string; readonly port: number }[]>>;
 

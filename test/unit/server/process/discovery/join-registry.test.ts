@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { registryKeys, type RegisteredMember } from "../../../../../server/process/discovery/discovery-registry.ts";
-import { joinRegistry, type Registry } from "../../../../../server/process/discovery/join-registry.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
+import { registryKeys, type RegisteredMember } from "#/server/process/discovery/discovery-registry.ts";
+import { joinRegistry, type Registry } from "#/server/process/discovery/join-registry.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 /** An in-memory registry whose next `failures` calls throw. */
 class FakeRegistry implements Registry {

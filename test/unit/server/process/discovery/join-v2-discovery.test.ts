@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { joinV2Discovery } from "../../../../../server/process/discovery/join-v2-discovery.ts";
+import { joinV2Discovery } from "#/server/process/discovery/join-v2-discovery.ts";
 import {
   NoV2KeysError,
   UnavailableError,
@@ -7,9 +7,9 @@ import {
   type V2Response,
   type V2Keys,
   type V2Node,
-} from "../../../../../server/process/discovery/v2-keys.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
+} from "#/server/process/discovery/v2-keys.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 const FOLDER = "/v2/keys/t";
 

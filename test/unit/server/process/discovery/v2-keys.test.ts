@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { parseV2Response, parseV2Error } from "../../../../../server/process/discovery/v2-keys.ts";
+import { parseV2Response, parseV2Error } from "#/server/process/discovery/v2-keys.ts";
 
 test("parses a folder with its child nodes", () => {
   const body = `{"action":"get","node":{"key":"/d/t","dir":true,"nodes":[

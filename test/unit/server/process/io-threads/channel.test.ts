@@ -2,8 +2,8 @@ import { setImmediate as nextIteration } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { Channel } from "../../../../../server/process/io-threads/channel.ts";
-import { allocateRing, Ring } from "../../../../../server/process/io-threads/ring.ts";
+import { Channel } from "#/server/process/io-threads/channel.ts";
+import { allocateRing, Ring } from "#/server/process/io-threads/ring.ts";
 
 /** Both ends of a channel on one thread. `received` has a line for each signal and message, and for each run of data. */
 function connect(ringBytes: number, defer = setImmediate) {

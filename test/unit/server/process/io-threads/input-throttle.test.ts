@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { InputThrottle, MAX_WAITING_INPUT_BYTES } from "../../../../../server/process/io-threads/input-throttle.ts";
+import { InputThrottle, MAX_WAITING_INPUT_BYTES } from "#/server/process/io-threads/input-throttle.ts";
 
 /** Creates a throttle. `take` returns what it has done to the sockets' handles since the last call. */
 function createThrottle() {

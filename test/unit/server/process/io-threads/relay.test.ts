@@ -1,11 +1,11 @@
 import { once } from "node:events";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { borrowBuffer, isBorrowedBuffer } from "../../../../../server/lib/base/buffer-pool.ts";
-import { MAX_WAITING_INPUT_BYTES } from "../../../../../server/process/io-threads/input-throttle.ts";
-import { INPUT_CREDIT_STEP, OUTPUT_WINDOW_BYTES, Signal } from "../../../../../server/process/io-threads/protocol.ts";
-import { Relay } from "../../../../../server/process/io-threads/relay.ts";
-import { POLL_MS, MIN_PROGRESS_BYTES } from "../../../../../server/lib/memory/client-limits.ts";
+import { borrowBuffer, isBorrowedBuffer } from "#/server/lib/base/buffer-pool.ts";
+import { MAX_WAITING_INPUT_BYTES } from "#/server/process/io-threads/input-throttle.ts";
+import { INPUT_CREDIT_STEP, OUTPUT_WINDOW_BYTES, Signal } from "#/server/process/io-threads/protocol.ts";
+import { Relay } from "#/server/process/io-threads/relay.ts";
+import { POLL_MS, MIN_PROGRESS_BYTES } from "#/server/lib/memory/client-limits.ts";
 import { KernelSocket } from "./kernel-socket.ts";
 
 const POOLED_BYTES = 64 * 1024;

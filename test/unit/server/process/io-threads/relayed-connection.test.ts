@@ -1,11 +1,11 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { borrowBuffer } from "../../../../../server/lib/base/buffer-pool.ts";
-import { SocketAccounts } from "../../../../../server/api/grpc/listener/socket-accounts.ts";
-import { INPUT_WINDOW, OUTPUT_WINDOW_BYTES } from "../../../../../server/process/io-threads/protocol.ts";
-import { Relay } from "../../../../../server/process/io-threads/relay.ts";
-import { ThreadSocket } from "../../../../../server/process/io-threads/thread-socket.ts";
+import { borrowBuffer } from "#/server/lib/base/buffer-pool.ts";
+import { SocketAccounts } from "#/server/api/grpc/listener/socket-accounts.ts";
+import { INPUT_WINDOW, OUTPUT_WINDOW_BYTES } from "#/server/process/io-threads/protocol.ts";
+import { Relay } from "#/server/process/io-threads/relay.ts";
+import { ThreadSocket } from "#/server/process/io-threads/thread-socket.ts";
 import { KernelSocket } from "./kernel-socket.ts";
 
 const MAX_CHUNK_BYTES = 100_000;

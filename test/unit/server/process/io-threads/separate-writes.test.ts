@@ -1,6 +1,6 @@
 import { Writable } from "node:stream";
 import { expect, test } from "vitest";
-import { separateLargeWrites } from "../../../../../server/process/io-threads/separate-writes.ts";
+import { separateLargeWrites } from "#/server/process/io-threads/separate-writes.ts";
 
 const KIB = 1024;
 

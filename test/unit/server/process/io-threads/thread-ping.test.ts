@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { expect, test, vi } from "vitest";
-import { checkThreads, MAX_ITERATION_MS, ThreadPing } from "../../../../../server/process/io-threads/thread-ping.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { checkThreads, MAX_ITERATION_MS, ThreadPing } from "#/server/process/io-threads/thread-ping.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 function pingedThread() {
   const worker = Object.assign(new EventEmitter(), { postMessage: vi.fn() });

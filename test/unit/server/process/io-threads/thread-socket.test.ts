@@ -1,15 +1,15 @@
 import { once } from "node:events";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { SocketAccounts } from "../../../../../server/api/grpc/listener/socket-accounts.ts";
+import { SocketAccounts } from "#/server/api/grpc/listener/socket-accounts.ts";
 import {
   INPUT_CREDIT_STEP,
   INPUT_WINDOW,
   MAX_PIECE_BYTES,
   OUTPUT_WINDOW_BYTES,
   Signal,
-} from "../../../../../server/process/io-threads/protocol.ts";
-import { ThreadSocket } from "../../../../../server/process/io-threads/thread-socket.ts";
+} from "#/server/process/io-threads/protocol.ts";
+import { ThreadSocket } from "#/server/process/io-threads/thread-socket.ts";
 
 /** Creates an HTTP/1.1 connection whose handler reads nothing, and which has received as much as its buffer holds. */
 function fullSocket() {

@@ -1,14 +1,14 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { create } from "@bufbuild/protobuf";
-import { handleFailures } from "../../../../../server/process/lifecycle/fatal.ts";
-import { GrpcServer } from "../../../../../server/api/grpc/grpc-server.ts";
-import { guardRequests } from "../../../../../server/api/grpc/http1/guarded-requests.ts";
-import { SharedListener } from "../../../../../server/api/grpc/listener/shared-listener.ts";
-import { memberClock, nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { jsonLogger } from "../../../../../server/observability/logs/json-logger.ts";
-import { Health, HealthCheckResponseSchema } from "../../../../../server/lib/proto/gen/health_pb.js";
-import { bindService } from "../../../../../server/lib/rpc/service.ts";
+import { handleFailures } from "#/server/process/lifecycle/fatal.ts";
+import { GrpcServer } from "#/server/api/grpc/grpc-server.ts";
+import { guardRequests } from "#/server/api/grpc/http1/guarded-requests.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { memberClock, nodeClock } from "#/server/lib/system/node-clock.ts";
+import { jsonLogger } from "#/server/observability/logs/json-logger.ts";
+import { Health, HealthCheckResponseSchema } from "#/server/lib/proto/gen/health_pb.js";
+import { bindService } from "#/server/lib/rpc/service.ts";
 
 /*
  * A server whose request handlers fail in many different ways. `fatal.test.ts` runs it as a separate process. It prints

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { LossWatch } from "../../../../../server/process/lifecycle/loss-watch.ts";
-import { ROUGHLY } from "../../../../../server/lib/ports/clock.ts";
+import { LossWatch } from "#/server/process/lifecycle/loss-watch.ts";
+import { ROUGHLY } from "#/server/lib/ports/clock.ts";
 
 /** Starts a watch whose polls the test runs, and removes the data directory after the first check. */
 async function loseDirectory() {

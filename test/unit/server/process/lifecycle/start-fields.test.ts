@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { loadConfig } from "../../../../../server/process/config/load-config.ts";
-import { startFields } from "../../../../../server/process/lifecycle/start-fields.ts";
+import { loadConfig } from "#/server/process/config/load-config.ts";
+import { startFields } from "#/server/process/lifecycle/start-fields.ts";
 
 function fieldsOf(...args: string[]): object {
   const loaded = loadConfig({ args, env: {}, readFile: () => "" });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { stopMember } from "../../../../../server/process/lifecycle/stop-member.ts";
-import { pause } from "../../../../../server/lib/ports/pause.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { stopMember } from "#/server/process/lifecycle/stop-member.ts";
+import { pause } from "#/server/lib/ports/pause.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Runs a stop, and returns when each of its steps happened. The last connection closes `closeAfterMs` into the grace period. */
 async function stop({ members = 3, connections, closeAfterMs = 7000, stepMs = 5, transferMs = 0, options = {} }) {

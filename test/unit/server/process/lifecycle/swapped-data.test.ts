@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import type { RemoteMember } from "../../../../../server/lib/ports/network.ts";
-import { swappedDataAdvice } from "../../../../../server/process/lifecycle/swapped-data.ts";
+import type { RemoteMember } from "#/server/lib/ports/network.ts";
+import { swappedDataAdvice } from "#/server/process/lifecycle/swapped-data.ts";
 
 const member = (id: bigint, peerUrls: readonly string[], isLearner = false): RemoteMember => ({
   id,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { budgetedMemoryBytes } from "../../../../../server/process/listeners/budgeted-memory.ts";
+import { budgetedMemoryBytes } from "#/server/process/listeners/budgeted-memory.ts";
 
 const MIB = 1024 * 1024;
 

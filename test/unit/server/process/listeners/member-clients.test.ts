@@ -1,9 +1,9 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { MemberClients } from "../../../../../server/process/listeners/member-clients.ts";
-import { CallAccount } from "../../../../../server/lib/memory/call-account.ts";
-import { storeLimits } from "../../../../../server/lib/memory/limits.ts";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
+import { MemberClients } from "#/server/process/listeners/member-clients.ts";
+import { CallAccount } from "#/server/lib/memory/call-account.ts";
+import { storeLimits } from "#/server/lib/memory/limits.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const MIB = 1024 * 1024;
 const MEMORY_BYTES = 1024 * MIB;

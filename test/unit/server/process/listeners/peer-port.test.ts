@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from "vitest";
-import { PeerPort } from "../../../../../server/process/listeners/peer-port.ts";
-import { parseServerUrl } from "../../../../../server/process/config/values/server-url.ts";
-import { freePorts } from "../../../../support/network/free-ports.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { strictGuard } from "../../../../support/harness/strict-guard.ts";
+import { PeerPort } from "#/server/process/listeners/peer-port.ts";
+import { parseServerUrl } from "#/server/process/config/values/server-url.ts";
+import { freePorts } from "#/test/support/network/free-ports.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
 
 let openPort: PeerPort | undefined;
 afterEach(() => {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { writeDurableFile } from "../../../../../server/storage/disk/durable-file.ts";
-import { CompactionHold } from "../../../../../server/process/operator-endpoints/compaction-hold.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { CompactionHold } from "#/server/process/operator-endpoints/compaction-hold.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const CLUSTER_ID = 0xc1n;
 const REQUEST = { podUid: "pod", etcdClusterId: "c1", sequence: 1, revision: 7, partnerRevision: 9 };

@@ -1,19 +1,19 @@
 import { createServer, request } from "node:http";
 import type { AddressInfo } from "node:net";
 import { onTestFinished, describe, expect, test, vi } from "vitest";
-import { fetchIdentity, sendOperatorReport } from "../../../../../operator/etcd/identity.ts";
-import { peerRequest } from "../../../../../operator/etcd/peer-request.ts";
-import { LastOperatorReport } from "../../../../../server/process/operator-endpoints/operator-report.ts";
+import { fetchIdentity, sendOperatorReport } from "#/operator/etcd/identity.ts";
+import { peerRequest } from "#/operator/etcd/peer-request.ts";
+import { LastOperatorReport } from "#/server/process/operator-endpoints/operator-report.ts";
 import {
   memberEndpointHandler,
   memberPeerHandler,
   type MemberEndpoints,
-} from "../../../../../server/process/operator-endpoints/member-endpoints.ts";
-import { guardRequests } from "../../../../../server/api/grpc/http1/guarded-requests.ts";
-import type { PeerHandler } from "../../../../../server/consensus/transport/peer-http.ts";
-import { permitJson, type Permit } from "../../../../../server/member/data-dir/permits/permit.ts";
-import { strictGuard } from "../../../../support/harness/strict-guard.ts";
-import { NEW_PERMIT, TARGET_POD } from "../../member/data-dir/permit-table.ts";
+} from "#/server/process/operator-endpoints/member-endpoints.ts";
+import { guardRequests } from "#/server/api/grpc/http1/guarded-requests.ts";
+import type { PeerHandler } from "#/server/consensus/transport/peer-http.ts";
+import { permitJson, type Permit } from "#/server/member/data-dir/permits/permit.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
+import { NEW_PERMIT, TARGET_POD } from "#/test/unit/server/member/data-dir/permit-table.ts";
 
 const { podName, podUid, clusterUid } = TARGET_POD;
 const IDENTITY = { podName, podUid, clusterUid, phase: "Waiting", volume: "Empty", message: "waits" } as const;

@@ -1,9 +1,14 @@
 import { expect, test } from "vitest";
-import { identityResponse, type Phase } from "../../../../../server/process/operator-endpoints/phase.ts";
-import type { Node } from "../../../../../server/member/assembly/node.ts";
-import { permittedMember } from "../../../../../server/member/data-dir/permits/permitted-member.ts";
-import { hexId } from "../../../../../server/lib/base/ids.ts";
-import { JOIN_PERMIT, NEW_PERMIT, PREVIOUS_MEMBER, TARGET_POD } from "../../member/data-dir/permit-table.ts";
+import { identityResponse, type Phase } from "#/server/process/operator-endpoints/phase.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { permittedMember } from "#/server/member/data-dir/permits/permitted-member.ts";
+import { hexId } from "#/server/lib/base/ids.ts";
+import {
+  JOIN_PERMIT,
+  NEW_PERMIT,
+  PREVIOUS_MEMBER,
+  TARGET_POD,
+} from "#/test/unit/server/member/data-dir/permit-table.ts";
 
 const POD = { podName: "x-0", podUid: "p1", clusterUid: "u" };
 const initialMember = permittedMember(NEW_PERMIT);

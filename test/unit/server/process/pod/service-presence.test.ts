@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { MAX_LINK_WAIT_MS, ServicePresence } from "../../../../../server/process/pod/service-presence.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { MAX_LINK_WAIT_MS, ServicePresence } from "#/server/process/pod/service-presence.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 test("a member is unready until it is linked to the live voters, and stays ready when one fails later", () => {
   const presence = new ServicePresence(new ManualClock());

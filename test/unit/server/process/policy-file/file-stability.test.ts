@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { FileStability } from "../../../../../server/process/policy-file/file-stability.ts";
+import { FileStability } from "#/server/process/policy-file/file-stability.ts";
 
 test.each([
   ["has grown in place", { inode: 1n, sizeBytes: 101 }, 1],

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { PolicyWarnings } from "../../../../../server/process/policy-file/policy-warnings.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { PolicyWarnings } from "#/server/process/policy-file/policy-warnings.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const QUOTA = parsePolicy({ limits: [{ eachUnder: "/", bytes: 1 }] });
 

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from "vitest";
-import { MAX_WAITERS, WorkerPasswordHasher } from "../../../../../server/security/credentials/password-hasher.ts";
-import { goldenFile } from "../../../../support/harness/golden.ts";
-import { text } from "../../../../support/storage/test-machine.ts";
+import { MAX_WAITERS, WorkerPasswordHasher } from "#/server/security/credentials/password-hasher.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { text } from "#/test/support/storage/test-machine.ts";
 
 /** Reports that the caller is still waiting for the result, so the hasher does not skip its request. */
 const alwaysWaiting = (): boolean => true;

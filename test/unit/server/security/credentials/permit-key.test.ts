@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { PermitKey } from "../../../../../server/security/credentials/permit-key.ts";
+import { PermitKey } from "#/server/security/credentials/permit-key.ts";
 
 /** The public key from RFC 8032, section 7.1, test 2. The message and signature below are from the same test. */
 const KEY = "3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c";

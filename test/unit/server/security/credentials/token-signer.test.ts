@@ -2,13 +2,9 @@ import { createHmac, generateKeyPairSync, type KeyObject } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import {
-  JwtSigner,
-  TokenKeyError,
-  type SignedTokenOptions,
-} from "../../../../../server/security/credentials/token-signer.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { JwtSigner, TokenKeyError, type SignedTokenOptions } from "#/server/security/credentials/token-signer.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const TTL_MS = 300_000;
 const CLAIMS = { username: "alice", revision: 7 };

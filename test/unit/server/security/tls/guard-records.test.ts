@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { guardRecords } from "../../../../../server/security/tls/guard-records.ts";
+import { guardRecords } from "#/server/security/tls/guard-records.ts";
 
 function guardedSocket() {
   vi.useFakeTimers({ toFake: ["performance"] });

@@ -3,17 +3,17 @@ import { writeFileSync } from "node:fs";
 import tls, { TLSSocket } from "node:tls";
 import { syncBuiltinESMExports } from "node:module";
 import { afterEach, expect, test, vi } from "vitest";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { buildSecureContext } from "../../../../../server/security/tls/secure-context.ts";
-import type { TlsConnect } from "../../../../../server/security/tls/tls-files.ts";
-import { ReloadingTlsMaterial } from "../../../../../server/security/tls/tls-material.ts";
-import { CLIENT_AUTH } from "../../../../../server/security/x509/certificate-chain.ts";
-import { readPresentedChain } from "../../../../../server/security/x509/presented-chain.ts";
-import { CertificateVerifier, MAX_RECALLED_CHAINS } from "../../../../../server/security/tls/verifier.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { CA_EXTENSION, forge, LOOPBACK_SAN_EXTENSION, party } from "../../../../support/tls/forged-certificates.ts";
-import { listenTls, requestOverTls } from "../../../../support/tls/tls-port.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { buildSecureContext } from "#/server/security/tls/secure-context.ts";
+import type { TlsConnect } from "#/server/security/tls/tls-files.ts";
+import { ReloadingTlsMaterial } from "#/server/security/tls/tls-material.ts";
+import { CLIENT_AUTH } from "#/server/security/x509/certificate-chain.ts";
+import { readPresentedChain } from "#/server/security/x509/presented-chain.ts";
+import { CertificateVerifier, MAX_RECALLED_CHAINS } from "#/server/security/tls/verifier.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { CA_EXTENSION, forge, LOOPBACK_SAN_EXTENSION, party } from "#/test/support/tls/forged-certificates.ts";
+import { listenTls, requestOverTls } from "#/test/support/tls/tls-port.ts";
 
 // The spies do not reach another thread.
 vi.stubEnv("KVORUM_IO_THREADS", "");

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import { readSync } from "node:fs";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { HandshakeInterceptor } from "../../../../../server/security/tls/handshake-interceptor.ts";
+import { HandshakeInterceptor } from "#/server/security/tls/handshake-interceptor.ts";
 
 vi.mock("node:fs", () => ({ readSync: vi.fn() }));
 

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { HandshakeScreen } from "../../../../../server/security/tls/handshake-screen.ts";
+import { HandshakeScreen } from "#/server/security/tls/handshake-screen.ts";
 
 const [CHANGE_CIPHER_SPEC, ALERT, HANDSHAKE, APPLICATION_DATA] = [20, 21, 22, 23];
 const [CLIENT_HELLO, CERTIFICATE, CLIENT_KEY_EXCHANGE, FINISHED, COMPRESSED_CERTIFICATE] = [1, 11, 16, 20, 25];

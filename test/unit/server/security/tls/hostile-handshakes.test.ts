@@ -7,9 +7,9 @@ import { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect, createSecureContext, createServer, type SecureContextOptions } from "node:tls";
 import { describe, expect, onTestFinished, test } from "vitest";
-import { paceRecords } from "../../../../../server/security/tls/pace-records.ts";
-import { readPresentedChain } from "../../../../../server/security/x509/presented-chain.ts";
-import { clientTls, type TlsConnect, type TlsFiles } from "../../../../../server/security/tls/tls-files.ts";
+import { paceRecords } from "#/server/security/tls/pace-records.ts";
+import { readPresentedChain } from "#/server/security/x509/presented-chain.ts";
+import { clientTls, type TlsConnect, type TlsFiles } from "#/server/security/tls/tls-files.ts";
 import {
   compressedKey,
   der,
@@ -17,7 +17,7 @@ import {
   CA_EXTENSION,
   LOOPBACK_SAN_EXTENSION,
   customCurveKey,
-} from "../../../../support/tls/forged-certificates.ts";
+} from "#/test/support/tls/forged-certificates.ts";
 import {
   BROKEN_PURPOSES,
   party,
@@ -25,11 +25,11 @@ import {
   RELATIVE_CRL,
   rsaKey,
   type Party,
-} from "../../../../support/tls/forged-certificates.ts";
-import { errorIgnoringPort } from "../../../../support/tls/error-ignoring-port.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { requestOverTls, listenTls } from "../../../../support/tls/tls-port.ts";
+} from "#/test/support/tls/forged-certificates.ts";
+import { errorIgnoringPort } from "#/test/support/tls/error-ignoring-port.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { requestOverTls, listenTls } from "#/test/support/tls/tls-port.ts";
 
 const [root, upperIntermediate, lowerIntermediate] = [party("authority"), party("upper"), party("lower")];
 const [member, attacker] = [party("member"), party("root")];

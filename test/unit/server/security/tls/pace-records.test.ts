@@ -1,6 +1,6 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { paceRecords } from "../../../../../server/security/tls/pace-records.ts";
+import { paceRecords } from "#/server/security/tls/pace-records.ts";
 
 /** Creates a socket whose buffer is full at the record "full". `askForMore` is what its stream calls to read on. */
 function pacedSocket() {

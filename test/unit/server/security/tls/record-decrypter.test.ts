@@ -1,6 +1,6 @@
 import { createCipheriv } from "node:crypto";
 import { expect, test } from "vitest";
-import { recordDecrypter } from "../../../../../server/security/tls/record-decrypter.ts";
+import { recordDecrypter } from "#/server/security/tls/record-decrypter.ts";
 
 const SUITE = "TLS_AES_128_GCM_SHA256";
 /** The client's handshake secret in RFC 8448 §3, and the key and IV that follow from it. */

@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { EventEmitter } from "node:events";
 import { expect, test } from "vitest";
-import { provenCertificates, screenCertificates } from "../../../../../server/security/tls/screen-certificates.ts";
-import { forge, party } from "../../../../support/tls/forged-certificates.ts";
+import { provenCertificates, screenCertificates } from "#/server/security/tls/screen-certificates.ts";
+import { forge, party } from "#/test/support/tls/forged-certificates.ts";
 
 const root = party("root");
 const [ALICE, BOB] = ["alice", "bob"].map((name) => new X509Certificate(forge(party(name), root, [])).raw);

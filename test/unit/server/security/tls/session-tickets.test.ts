@@ -3,29 +3,32 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
-import { SharedListener } from "../../../../../server/api/grpc/listener/shared-listener.ts";
-import { SocketAccounts } from "../../../../../server/api/grpc/listener/socket-accounts.ts";
-import { mayWantTickets } from "../../../../../server/security/tls/handshake-screen.ts";
-import { KEY_LIFETIME_MS, rotatingTicketKeys } from "../../../../../server/security/tls/session-tickets.ts";
-import { ServerTls } from "../../../../../server/security/tls/tls-files.ts";
-import { IoThread } from "../../../../../server/process/io-threads/io-thread.ts";
-import { tlsPeerOf } from "../../../../../server/lib/rpc/tls-peer.ts";
-import { strictGuard } from "../../../../support/harness/strict-guard.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { CA_EXTENSION, forge, party } from "../../../../support/tls/forged-certificates.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { SocketAccounts } from "#/server/api/grpc/listener/socket-accounts.ts";
+import { mayWantTickets } from "#/server/security/tls/handshake-screen.ts";
+import { KEY_LIFETIME_MS, rotatingTicketKeys } from "#/server/security/tls/session-tickets.ts";
+import { ServerTls } from "#/server/security/tls/tls-files.ts";
+import { IoThread } from "#/server/process/io-threads/io-thread.ts";
+import { tlsPeerOf } from "#/server/lib/rpc/tls-peer.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { CA_EXTENSION, forge, party } from "#/test/support/tls/forged-certificates.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const pemsOf = ({ certFile, keyFile }) => ({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
 const respondWithUser = (socket) => socket.end(tlsPeerOf(socket).commonName ?? "anonymous");
 const accepted = (user, isResumed) => expect.objectContaining({ user, isResumed });
 
-describe.each([
+const VARIANTS = [
   ["TLSv1.3", 0],
   ["TLSv1.2", 0],
   ["TLSv1.3", 2],
   ["TLSv1.2", 2],
-])("%s with %i I/O threads", (maxVersion, threadCount) => {
+];
+
+describe.each(VARIANTS.slice(0, searchSize(VARIANTS.length)))("%s with %i I/O threads", (maxVersion, threadCount) => {
   async function setUp(rules = {}) {
     const folder = tempFolder();
     const ca = await TestCA.make(folder, "ca");

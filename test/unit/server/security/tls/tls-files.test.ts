@@ -3,12 +3,12 @@ import { appendFileSync, copyFileSync, readFileSync, rmSync, symlinkSync, writeF
 import { join } from "node:path";
 import { connect } from "node:tls";
 import { expect, test } from "vitest";
-import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "../../../../../server/security/tls/tls-files.ts";
-import { TlsFileError } from "../../../../../server/security/tls/tls-material.ts";
-import { TestCA, type CertificateFiles } from "../../../../support/tls/certificates.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { requestOverTls, listenTls } from "../../../../support/tls/tls-port.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { clientTls, ServerTls, type TlsConnect, type TlsFiles } from "#/server/security/tls/tls-files.ts";
+import { TlsFileError } from "#/server/security/tls/tls-material.ts";
+import { TestCA, type CertificateFiles } from "#/test/support/tls/certificates.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { requestOverTls, listenTls } from "#/test/support/tls/tls-port.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 async function createCertificates(): Promise<{ folder: string; ca: TestCA; server: CertificateFiles }> {
   const folder = tempFolder();

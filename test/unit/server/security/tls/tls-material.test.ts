@@ -1,9 +1,9 @@
 import { appendFileSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { expect, test, vi } from "vitest";
-import { clientTls } from "../../../../../server/security/tls/tls-files.ts";
-import { ReloadingTlsMaterial, TlsFileError } from "../../../../../server/security/tls/tls-material.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { CA_EXTENSION, forge, party } from "../../../../support/tls/forged-certificates.ts";
+import { clientTls } from "#/server/security/tls/tls-files.ts";
+import { ReloadingTlsMaterial, TlsFileError } from "#/server/security/tls/tls-material.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { CA_EXTENSION, forge, party } from "#/test/support/tls/forged-certificates.ts";
 
 const [root, member] = [party("root"), party("member")];
 const ROOT = forge(root, root, [CA_EXTENSION]);

@@ -1,10 +1,10 @@
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { verifyCallerAddress, type NameService } from "../../../../../server/security/x509/caller-address.ts";
-import { readCertificate } from "../../../../../server/security/x509/certificate.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { verifyCallerAddress, type NameService } from "#/server/security/x509/caller-address.ts";
+import { readCertificate } from "#/server/security/x509/certificate.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const nameService: NameService = {
   reverseLookup: async (address) =>

@@ -6,14 +6,14 @@ import {
   CLIENT_AUTH,
   SERVER_AUTH,
   type ChainChecks,
-} from "../../../../../server/security/x509/certificate-chain.ts";
-import { readCertificate, type Certificate } from "../../../../../server/security/x509/certificate.ts";
+} from "#/server/security/x509/certificate-chain.ts";
+import { readCertificate, type Certificate } from "#/server/security/x509/certificate.ts";
 import {
   CERTIFICATE_CASES,
   type CertificateCase,
   type Chain,
   type CertificateWithKey,
-} from "../../../../support/tls/certificate-cases.ts";
+} from "#/test/support/tls/certificate-cases.ts";
 
 const read = ({ certificate }: CertificateWithKey): Certificate =>
   readCertificate(new X509Certificate(Buffer.from(certificate.rawData)));

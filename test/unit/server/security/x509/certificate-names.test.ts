@@ -4,8 +4,8 @@ import {
   verifyHostname,
   parseAlternativeNames,
   type CertificateNames,
-} from "../../../../../server/security/x509/certificate-names.ts";
-import { checkNameConstraints } from "../../../../../server/security/x509/name-constraints.ts";
+} from "#/server/security/x509/certificate-names.ts";
+import { checkNameConstraints } from "#/server/security/x509/name-constraints.ts";
 
 const names = (overrides: Partial<CertificateNames>): CertificateNames => ({
   hosts: [],

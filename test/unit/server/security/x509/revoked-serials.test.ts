@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { revokedSerials } from "../../../../../server/security/x509/revoked-serials.ts";
+import { revokedSerials } from "#/server/security/x509/revoked-serials.ts";
 
 const der = (tag: number, ...parts: readonly (readonly number[])[]): number[] => {
   const content = parts.flat();

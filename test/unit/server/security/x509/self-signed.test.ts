@@ -2,14 +2,14 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeClock } from "../../../../../server/lib/system/node-clock.ts";
-import { ensureSelfSignedCertificate } from "../../../../../server/security/x509/self-signed.ts";
-import { peerCalls } from "../../../../../server/consensus/transport/peer-calls.ts";
-import { PeerClient } from "../../../../../server/consensus/transport/peer-client.ts";
-import { clientTls } from "../../../../../server/security/tls/tls-files.ts";
-import { serverOptions } from "../../../../support/tls/tls-port.ts";
-import { connectedPair, heartbeat, silentLogger } from "../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { nodeClock } from "#/server/lib/system/node-clock.ts";
+import { ensureSelfSignedCertificate } from "#/server/security/x509/self-signed.ts";
+import { peerCalls } from "#/server/consensus/transport/peer-calls.ts";
+import { PeerClient } from "#/server/consensus/transport/peer-client.ts";
+import { clientTls } from "#/server/security/tls/tls-files.ts";
+import { serverOptions } from "#/test/support/tls/tls-port.ts";
+import { connectedPair, heartbeat, silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 function createCertificate(folder: string, validityYears = 1) {
   return ensureSelfSignedCertificate({

@@ -2,11 +2,11 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createServer } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { readSystemCAs } from "../../../../../server/security/x509/system-cas.ts";
-import { clientTls } from "../../../../../server/security/tls/tls-files.ts";
-import { TestCA } from "../../../../support/tls/certificates.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { readSystemCAs } from "#/server/security/x509/system-cas.ts";
+import { clientTls } from "#/server/security/tls/tls-files.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const pem = ({ caFile }: TestCA): string => readFileSync(caFile, "latin1").trim();
 

@@ -1,10 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  AlarmRequest_AlarmAction as Action,
-  AlarmResponseSchema,
-  AlarmType,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
+import { AlarmRequest_AlarmAction as Action, AlarmResponseSchema, AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 test.each([
   ["NOSPACE", [1n, 3n]],

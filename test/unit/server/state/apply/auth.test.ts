@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import type { Fault } from "../../../../../server/lib/base/domain-error.ts";
-import { Permission_Type as Type } from "../../../../../server/lib/proto/gen/auth_pb.js";
+import type { Fault } from "#/server/lib/base/domain-error.ts";
+import { Permission_Type as Type } from "#/server/lib/proto/gen/auth_pb.js";
 import {
   AuthenticateResponseSchema,
   AuthRoleGetResponseSchema,
@@ -8,8 +8,8 @@ import {
   AuthStatusResponseSchema,
   AuthUserGetResponseSchema,
   AuthUserListResponseSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine, type RequestInit } from "../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine, type RequestInit } from "#/test/support/storage/test-machine.ts";
 
 let member: TestMachine;
 

@@ -1,10 +1,7 @@
 import { expect, test } from "vitest";
-import {
-  Compare_CompareResult as Result,
-  Compare_CompareTarget as Target,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { stagedBytes } from "../../../../../server/lib/memory/limits.ts";
-import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
+import { Compare_CompareResult as Result, Compare_CompareTarget as Target } from "#/server/lib/proto/gen/rpc_pb.js";
+import { stagedBytes } from "#/server/lib/memory/limits.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 
 const MB = 1_000_000;
 const PIECE_BYTES = MB;

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { allComparesHold } from "../../../../../server/state/apply/compare.ts";
-import { Pace } from "../../../../../server/lib/base/pace.ts";
-import { Compare_CompareResult, CompareSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { allComparesHold } from "#/server/state/apply/compare.ts";
+import { Pace } from "#/server/lib/base/pace.ts";
+import { Compare_CompareResult, CompareSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const ALL = { key: bytes("a"), rangeEnd: bytes("z") };
 

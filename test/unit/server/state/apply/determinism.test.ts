@@ -6,10 +6,10 @@ import {
   AlarmType,
   Compare_CompareTarget as Target,
   file_rpc,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
-import type { RequestInit } from "../../../../support/storage/test-machine.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
+import type { RequestInit } from "#/test/support/storage/test-machine.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const key = fc.constantFrom("a", "b", "c", "d").map(bytes);
 const keys = fc.record({ key, rangeEnd: fc.constantFrom("", "d", "\0").map(bytes) });

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import type { Outcome } from "../../../../../server/state/apply/outcome.ts";
-import { StateMachine } from "../../../../../server/state/apply/state-machine.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { ApplyEffects } from "../../../../../server/member/tasks/apply-effects.ts";
-import { SpaceAlarm } from "../../../../../server/member/tasks/space-alarm.ts";
-import { loadStore } from "../../../../../server/member/data-dir/store/load-store.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
-import { bytes, MACHINE_OPTIONS, TestMachine } from "../../../../support/storage/test-machine.ts";
+import type { Outcome } from "#/server/state/apply/outcome.ts";
+import { StateMachine } from "#/server/state/apply/state-machine.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { ApplyEffects } from "#/server/member/tasks/apply-effects.ts";
+import { SpaceAlarm } from "#/server/member/tasks/space-alarm.ts";
+import { loadStore } from "#/server/member/data-dir/store/load-store.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { bytes, MACHINE_OPTIONS, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 /** A small data memory limit. The key index and the leases may use a fixed share of it. */
 const SMALL_MEMORY = { dataMemoryBytes: 128 * 1024 };

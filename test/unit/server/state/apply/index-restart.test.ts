@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
-import { seededRandom, type Random } from "../../../../../server/lib/base/prng.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { IndexSaver } from "../../../../../server/member/tasks/store/index-saver.ts";
-import { StoreFlusher } from "../../../../../server/member/tasks/store/store-flusher.ts";
-import { StateMachine } from "../../../../../server/state/apply/state-machine.ts";
-import { SLICED_WORK } from "../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../server/lib/scheduling/work-queue.ts";
-import { loadStore } from "../../../../../server/member/data-dir/store/load-store.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { bytes, MACHINE_OPTIONS, TestMachine } from "../../../../support/storage/test-machine.ts";
-import { NO_KNOWN_DAMAGE } from "../../../../../server/lib/ports/known-damage.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { IndexSaver } from "#/server/member/tasks/store/index-saver.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { StateMachine } from "#/server/state/apply/state-machine.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { loadStore } from "#/server/member/data-dir/store/load-store.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { bytes, MACHINE_OPTIONS, TestMachine } from "#/test/support/storage/test-machine.ts";
+import { NO_KNOWN_DAMAGE } from "#/server/lib/ports/known-damage.ts";
 
 type KeyPattern = (random: Random, n: number) => string;
 

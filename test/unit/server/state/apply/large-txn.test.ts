@@ -1,9 +1,9 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
-import { choosePath } from "../../../../../server/state/apply/txn.ts";
-import { Pace } from "../../../../../server/lib/base/pace.ts";
-import { TxnRequestSchema, TxnResponseSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { choosePath } from "#/server/state/apply/txn.ts";
+import { Pace } from "#/server/lib/base/pace.ts";
+import { TxnRequestSchema, TxnResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const op = (kind, value) => ({ request: { case: `request${kind}`, value } });
 const puts = (count) => Array.from({ length: count }, (_, n) => op("Put", { key: bytes(`k${String(n)}`) }));

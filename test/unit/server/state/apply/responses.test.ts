@@ -1,12 +1,8 @@
 import { toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { COMPATIBILITIES } from "../../../../../server/lib/base/compatibility.ts";
-import {
-  DeleteRangeResponseSchema,
-  RangeResponseSchema,
-  TxnResponseSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
+import { COMPATIBILITIES } from "#/server/lib/base/compatibility.ts";
+import { DeleteRangeResponseSchema, RangeResponseSchema, TxnResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 
 const ALL = { key: bytes("a"), rangeEnd: bytes("z") };
 

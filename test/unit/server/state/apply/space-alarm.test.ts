@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import { pause } from "../../../../../server/lib/ports/pause.ts";
-import { SpaceAlarm } from "../../../../../server/member/tasks/space-alarm.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { pause } from "#/server/lib/ports/pause.ts";
+import { SpaceAlarm } from "#/server/member/tasks/space-alarm.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 /** Simulates the member catching up with the cluster's log, which it does before it raises the NOSPACE alarm. */
 type CatchUp = (clock: ManualClock) => Promise<void>;

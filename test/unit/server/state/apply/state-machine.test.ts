@@ -16,28 +16,20 @@ import {
   RangeRequest_SortTarget as SortTarget,
   TxnRequestSchema,
   TxnResponseSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type {
-  CompareSchema,
-  DeleteRangeResponse,
-  RangeResponse,
-  TxnResponse,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { toWatchEvent } from "../../../../../server/state/mvcc/events.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { EntryFailure } from "../../../../../server/state/apply/entry-failure.ts";
-import type { TxnWireResponse } from "../../../../../server/state/apply/txn-wire-response.ts";
-import { readRange } from "../../../../../server/state/mvcc/range-wire-response.ts";
-import { planRange } from "../../../../../server/state/mvcc/range-plan.ts";
-import {
-  InternalRaftRequestSchema,
-  type InternalRaftRequest,
-} from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { decodeRecord } from "../../../../../server/state/mvcc/record-codec.ts";
-import { KEY_PREFIX } from "../../../../../server/storage/backend/buckets.ts";
-import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
-import type { RequestInit } from "../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import type { CompareSchema, DeleteRangeResponse, RangeResponse, TxnResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { toWatchEvent } from "#/server/state/mvcc/events.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { EntryFailure } from "#/server/state/apply/entry-failure.ts";
+import type { TxnWireResponse } from "#/server/state/apply/txn-wire-response.ts";
+import { readRange } from "#/server/state/mvcc/range-wire-response.ts";
+import { planRange } from "#/server/state/mvcc/range-plan.ts";
+import { InternalRaftRequestSchema, type InternalRaftRequest } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { decodeRecord } from "#/server/state/mvcc/record-codec.ts";
+import { KEY_PREFIX } from "#/server/storage/backend/buckets.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
+import type { RequestInit } from "#/test/support/storage/test-machine.ts";
 
 type Txn = MessageInitShape<typeof TxnRequestSchema>;
 type CompareInit = MessageInitShape<typeof CompareSchema>;

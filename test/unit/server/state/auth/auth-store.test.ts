@@ -1,22 +1,22 @@
 import * as fc from "fast-check";
 import { create } from "@bufbuild/protobuf";
 import { beforeEach, expect, test } from "vitest";
-import { ANONYMOUS_CALLER, type Caller } from "../../../../../server/state/auth/caller.ts";
-import { AuthStore } from "../../../../../server/state/auth/auth-store.ts";
-import { bucketKey, splitBucketKey } from "../../../../../server/storage/backend/buckets.ts";
-import { WriteBuffer } from "../../../../../server/storage/backend/write-buffer.ts";
-import { byteString, bytesOf } from "../../../../../server/lib/base/byte-string.ts";
-import { DomainError, type Fault } from "../../../../../server/lib/base/domain-error.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { Permission_Type as Type } from "../../../../../server/lib/proto/gen/auth_pb.js";
+import { ANONYMOUS_CALLER, type Caller } from "#/server/state/auth/caller.ts";
+import { AuthStore } from "#/server/state/auth/auth-store.ts";
+import { bucketKey, splitBucketKey } from "#/server/storage/backend/buckets.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
+import { DomainError, type Fault } from "#/server/lib/base/domain-error.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { Permission_Type as Type } from "#/server/lib/proto/gen/auth_pb.js";
 import {
   AuthRoleGrantPermissionRequestSchema,
   AuthRoleRevokePermissionRequestSchema,
   AuthUserAddRequestSchema,
   AuthUserChangePasswordRequestSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { goldenFile } from "../../../../support/harness/golden.ts";
-import { bytes, text } from "../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 
 let buffer: WriteBuffer;
 let store: AuthStore;

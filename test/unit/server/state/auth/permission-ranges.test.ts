@@ -1,11 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import {
-  isValidPermission,
-  PermissionRanges,
-  type RequestKeyRange,
-} from "../../../../../server/state/auth/permission-ranges.ts";
-import { bytes } from "../../../../support/storage/test-machine.ts";
+import { isValidPermission, PermissionRanges, type RequestKeyRange } from "#/server/state/auth/permission-ranges.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 
 function keys(key: string, rangeEnd = ""): RequestKeyRange {
   return { key: bytes(key), rangeEnd: bytes(rangeEnd) };

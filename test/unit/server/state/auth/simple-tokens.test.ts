@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { simpleToken, SimpleTokens, tokenIndex, tokenPrefix } from "../../../../../server/state/auth/simple-tokens.ts";
+import { simpleToken, SimpleTokens, tokenIndex, tokenPrefix } from "#/server/state/auth/simple-tokens.ts";
 
 const TTL_MS = 300_000;
 const owner = (username: string) => ({ username, passwordHash: undefined });

@@ -1,8 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import { bucketKey } from "../../../../../server/storage/backend/buckets.ts";
-import { RoleSchema, UserSchema } from "../../../../../server/lib/proto/gen/auth_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { bucketKey } from "#/server/storage/backend/buckets.ts";
+import { RoleSchema, UserSchema } from "#/server/lib/proto/gen/auth_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const INVALID_NAME = Uint8Array.of(0x61, 0xff);
 const ESCAPED_NAME = "\uFFFD61ff";

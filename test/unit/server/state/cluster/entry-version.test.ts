@@ -1,8 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { newestVersionIn, versionNeeded } from "../../../../../server/state/cluster/entry-version.ts";
-import { InternalRaftRequestSchema } from "../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { EntryType, type Entry } from "../../../../../server/lib/proto/raft-message.ts";
+import { newestVersionIn, versionNeeded } from "#/server/state/cluster/entry-version.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { EntryType, type Entry } from "#/server/lib/proto/raft-message.ts";
 
 type Request = Parameters<typeof create<typeof InternalRaftRequestSchema>>[1];
 

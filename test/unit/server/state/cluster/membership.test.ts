@@ -1,18 +1,13 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { goJsonString } from "../../../../../server/lib/base/id-json.ts";
-import { WriteBuffer } from "../../../../../server/storage/backend/write-buffer.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import {
-  memberJson,
-  parseDowngrade,
-  parseMemberContext,
-  promoteJson,
-} from "../../../../../server/state/cluster/member-json.ts";
-import type { Member } from "../../../../../server/state/cluster/member.ts";
-import { Membership } from "../../../../../server/state/cluster/membership.ts";
-import { switchoverChanges } from "../../../../../server/state/cluster/switchover.ts";
-import { ConfChangeTransition, ConfChangeType } from "../../../../../server/lib/proto/raft-message.ts";
-import type { ConfChange, ConfChangeSingle, ConfChangeV2 } from "../../../../../server/lib/proto/raft-message.ts";
+import { goJsonString } from "#/server/lib/base/id-json.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { memberJson, parseDowngrade, parseMemberContext, promoteJson } from "#/server/state/cluster/member-json.ts";
+import type { Member } from "#/server/state/cluster/member.ts";
+import { Membership } from "#/server/state/cluster/membership.ts";
+import { switchoverChanges } from "#/server/state/cluster/switchover.ts";
+import { ConfChangeTransition, ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import type { ConfChange, ConfChangeSingle, ConfChangeV2 } from "#/server/lib/proto/raft-message.ts";
 
 const { AddNode, RemoveNode, UpdateNode, AddLearnerNode } = ConfChangeType;
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { META } from "../../../../../server/storage/backend/buckets.ts";
-import { WriteBuffer } from "../../../../../server/storage/backend/write-buffer.ts";
-import { StorageVersion } from "../../../../../server/state/cluster/storage-version.ts";
+import { META } from "#/server/storage/backend/buckets.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { StorageVersion } from "#/server/state/cluster/storage-version.ts";
 
 /** Creates a StorageVersion with the given stored row, for a member whose last entry has the given term. */
 function storeWith(row: string | undefined, term = 2) {

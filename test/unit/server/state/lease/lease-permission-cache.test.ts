@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { LeasePermissionCache } from "../../../../../server/state/lease/lease-permission-cache.ts";
+import { LeasePermissionCache } from "#/server/state/lease/lease-permission-cache.ts";
 
 /** Creates a permission check that records each key and rejects those that start with `x`. */
 function recordingCheck() {

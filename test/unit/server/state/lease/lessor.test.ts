@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { beforeEach, describe, expect, test } from "vitest";
-import { SizeAccounting } from "../../../../../server/storage/backend/size-accounting.ts";
-import { WriteBuffer } from "../../../../../server/storage/backend/write-buffer.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { Lessor } from "../../../../../server/state/lease/lessor.ts";
-import { decodeLease, encodeLease, leaseKey } from "../../../../../server/state/lease/lease-record.ts";
+import { SizeAccounting } from "#/server/storage/backend/size-accounting.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { Lessor } from "#/server/state/lease/lessor.ts";
+import { decodeLease, encodeLease, leaseKey } from "#/server/state/lease/lease-record.ts";
 
 let buffer: WriteBuffer;
 let lessor: Lessor;

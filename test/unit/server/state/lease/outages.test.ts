@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Outages } from "../../../../../server/state/lease/outages.ts";
+import { Outages } from "#/server/state/lease/outages.ts";
 
 test("each millisecond of overlapping outages counts exactly once", async () => {
   await fc.assert(

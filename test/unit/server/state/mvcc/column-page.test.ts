@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { BLOCK_KEYS, ColumnPages } from "../../../../../server/state/mvcc/column-page.ts";
+import { BLOCK_KEYS, ColumnPages } from "#/server/state/mvcc/column-page.ts";
 
 const PAGE_BLOCKS = 32;
 

@@ -1,12 +1,12 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import type { RevisionKey } from "../../../../../server/storage/backend/revision.ts";
-import { Doorkeeper } from "../../../../../server/state/mvcc/doorkeeper.ts";
-import { fetchRecords, type Fetching } from "../../../../../server/state/mvcc/fetching.ts";
-import { readRange } from "../../../../../server/state/mvcc/range-wire-response.ts";
-import { ValueCache } from "../../../../../server/state/mvcc/value-cache.ts";
-import { RangeRequestSchema, RangeResponseSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
+import type { RevisionKey } from "#/server/storage/backend/revision.ts";
+import { Doorkeeper } from "#/server/state/mvcc/doorkeeper.ts";
+import { fetchRecords, type Fetching } from "#/server/state/mvcc/fetching.ts";
+import { readRange } from "#/server/state/mvcc/range-wire-response.ts";
+import { ValueCache } from "#/server/state/mvcc/value-cache.ts";
+import { RangeRequestSchema, RangeResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const NO_CACHE = {
   record: () => undefined,

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { BUCKETS, bucketKey, type Bucket } from "../../../../../server/storage/backend/buckets.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { readDatabase } from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
-import { gather } from "../../../../support/storage/snapshot-rows.ts";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
+import { BUCKETS, bucketKey, type Bucket } from "#/server/storage/backend/buckets.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { readDatabase } from "#/server/storage/snapshot/snapshot-file.ts";
+import { goldenFile, goldenPath } from "#/test/support/harness/golden.ts";
+import { gather } from "#/test/support/storage/snapshot-rows.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 interface Golden {
   readonly etcdHashKV: { readonly hash: number; readonly compact_revision: number; readonly hash_revision: number };

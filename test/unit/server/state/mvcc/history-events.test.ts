@@ -1,14 +1,14 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { rowKey } from "../../../../../server/storage/backend/revision.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { HistoryEvents, sharedRevisionCopy } from "../../../../../server/state/mvcc/history-events.ts";
-import { decodeRecord, encodeRecord } from "../../../../../server/state/mvcc/record-codec.ts";
-import { WatchResponseSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { encodeWatchResponse, putEventOf } from "../../../../../server/lib/proto/watch-codec.ts";
-import { collectGarbage } from "../../../../support/harness/collect-garbage.ts";
-import { bytes, text } from "../../../../support/storage/test-machine.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { HistoryEvents, sharedRevisionCopy } from "#/server/state/mvcc/history-events.ts";
+import { decodeRecord, encodeRecord } from "#/server/state/mvcc/record-codec.ts";
+import { WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { encodeWatchResponse, putEventOf } from "#/server/lib/proto/watch-codec.ts";
+import { collectGarbage } from "#/test/support/harness/collect-garbage.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 
 test("an event does not keep the buffer in memory into which a scan has read its record", () => {
   const value = new Uint8Array(3000).fill(7);

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { IndexPageWriter, readIndexPage } from "../../../../../server/state/mvcc/index-page.ts";
+import { IndexPageWriter, readIndexPage } from "#/server/state/mvcc/index-page.ts";
 
 const PAGE_BYTES = 256 * 1024;
 const number = fc.maxSafeNat();

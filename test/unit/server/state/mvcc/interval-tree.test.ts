@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { IntervalTree } from "../../../../../server/state/mvcc/interval-tree.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { IntervalTree } from "#/server/state/mvcc/interval-tree.ts";
 
 const name = fc.string({ minLength: 0, maxLength: 2, unit: fc.constantFrom("a", "b", "c", "d") });
 const interval = fc.tuple(name, fc.option(name, { nil: undefined }));

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { KeepSet } from "../../../../../server/state/mvcc/hash.ts";
+import { KeepSet } from "#/server/state/mvcc/hash.ts";
 
 test("a keep set (the revisions that a compaction retains) contains exactly the added revisions up to its compact revision", async () => {
   const base = fc.constantFrom(0, 2 ** 31 - 30, 2 ** 50);

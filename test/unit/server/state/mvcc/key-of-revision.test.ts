@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { keyOfRevision } from "../../../../../server/state/mvcc/key-of-revision.ts";
-import { TestMachine } from "../../../../support/storage/test-machine.ts";
+import { keyOfRevision } from "#/server/state/mvcc/key-of-revision.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 // The keys 1000 to 2499 have the revisions 2 to 1501.
 const member = new TestMachine();

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { KeyRangeMap } from "../../../../../server/state/mvcc/key-range-map.ts";
-import { isUnderPrefix, isWithin, keyRange } from "../../../../../server/state/mvcc/key-range.ts";
+import { KeyRangeMap } from "#/server/state/mvcc/key-range-map.ts";
+import { isUnderPrefix, isWithin, keyRange } from "#/server/state/mvcc/key-range.ts";
 
 const rangeOf = (key, end) => keyRange(Buffer.from(key), Buffer.from(end));
 

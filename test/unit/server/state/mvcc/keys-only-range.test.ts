@@ -1,11 +1,11 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { isIndexOnly, readKeysOnly } from "../../../../../server/state/mvcc/keys-only-range.ts";
-import { readRange } from "../../../../../server/state/mvcc/range-wire-response.ts";
-import { RangeRequestSchema, RangeResponseSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+import { isIndexOnly, readKeysOnly } from "#/server/state/mvcc/keys-only-range.ts";
+import { readRange } from "#/server/state/mvcc/range-wire-response.ts";
+import { RangeRequestSchema, RangeResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const key = fc.constantFrom("a", "ab", "b", "c", "c".repeat(200), "d".repeat(20_000));
 const revision = fc.oneof(fc.constant(0n), fc.bigInt({ min: -1n, max: 14n }));

@@ -1,16 +1,16 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { RangeRequest_SortOrder, RangeRequest_SortTarget } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import type { RangeResponse } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Event_EventType } from "../../../../../server/lib/proto/gen/kv_pb.js";
-import type { Event } from "../../../../../server/lib/proto/gen/kv_pb.js";
-import { bucketRange } from "../../../../../server/storage/backend/buckets.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { HistoryEvents } from "../../../../../server/state/mvcc/history-events.ts";
-import { KeyValueModel } from "../../../../support/clients/key-value-model.ts";
-import type { ModelKey } from "../../../../support/clients/key-value-model.ts";
-import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+import { RangeRequest_SortOrder, RangeRequest_SortTarget } from "#/server/lib/proto/gen/rpc_pb.js";
+import type { RangeResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Event_EventType } from "#/server/lib/proto/gen/kv_pb.js";
+import type { Event } from "#/server/lib/proto/gen/kv_pb.js";
+import { bucketRange } from "#/server/storage/backend/buckets.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { HistoryEvents } from "#/server/state/mvcc/history-events.ts";
+import { KeyValueModel } from "#/test/support/clients/key-value-model.ts";
+import type { ModelKey } from "#/test/support/clients/key-value-model.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const key = fc.constantFrom("a", "b", "c", "ca", "d", "e/1", "e/2", "f");
 const value = fc.string({ maxLength: 5 });

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { BLOCK_KEYS } from "../../../../../server/state/mvcc/column-page.ts";
-import { FIXED_PAST_BYTES, PastVersions } from "../../../../../server/state/mvcc/past-versions.ts";
+import { BLOCK_KEYS } from "#/server/state/mvcc/column-page.ts";
+import { FIXED_PAST_BYTES, PastVersions } from "#/server/state/mvcc/past-versions.ts";
 
 test.each([
   [0, 2 ** 32 - 1, 4],

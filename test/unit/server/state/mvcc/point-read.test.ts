@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { readPoint } from "../../../../../server/state/mvcc/point-read.ts";
-import { readRange } from "../../../../../server/state/mvcc/range-wire-response.ts";
-import { RangeRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { readPoint } from "#/server/state/mvcc/point-read.ts";
+import { readRange } from "#/server/state/mvcc/range-wire-response.ts";
+import { RangeRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const key = fc.constantFrom("a", "b", "c");
 const mostly = <T>(usual: T, other: fc.Arbitrary<T>): fc.Arbitrary<T> =>

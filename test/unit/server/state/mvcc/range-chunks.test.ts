@@ -1,16 +1,16 @@
 import { create, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { RangeChunks } from "../../../../../server/state/mvcc/range-chunks.ts";
-import { StreamedRange } from "../../../../../server/state/mvcc/streamed-range.ts";
+import { RangeChunks } from "#/server/state/mvcc/range-chunks.ts";
+import { StreamedRange } from "#/server/state/mvcc/streamed-range.ts";
 import {
   RangeRequestSchema,
   RangeResponseSchema,
   RangeStreamResponseSchema,
   type RangeResponse,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 type Init = MessageInitShape<typeof RangeRequestSchema>;
 

@@ -1,13 +1,13 @@
 import { create } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { planRange } from "../../../../../server/state/mvcc/range-plan.ts";
+import { planRange } from "#/server/state/mvcc/range-plan.ts";
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
   RangeRequestSchema,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const ALL = { key: bytes("\0"), rangeEnd: bytes("\0") };
 /** Enough keys that a scan of the index takes several time slices. */

@@ -1,27 +1,19 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { isBorrowedBuffer, MAX_POOLED_BYTES } from "../../../../../server/lib/base/buffer-pool.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { TINY_BYTES } from "../../../../../server/lib/memory/client-limits.ts";
-import { RECORD_OVERHEAD_BYTES } from "../../../../../server/state/mvcc/key-version.ts";
-import { RangeResponseBuffer } from "../../../../../server/state/mvcc/range-response-buffer.ts";
-import {
-  buildRangeResponse,
-  RangeWireResponse,
-  readRange,
-} from "../../../../../server/state/mvcc/range-wire-response.ts";
-import { decodeRecord, encodeRecord, withoutValue } from "../../../../../server/state/mvcc/record-codec.ts";
-import { SLICE_BYTES, wireResponseEncoder } from "../../../../../server/state/mvcc/wire-response.ts";
-import type { RangeFrame } from "../../../../../server/state/mvcc/range-plan.ts";
-import {
-  RangeRequestSchema,
-  RangeResponseSchema,
-  type RangeResponse,
-} from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { BATCH_BYTES } from "../../../../../server/state/mvcc/fetching.ts";
-import { bytes as utf8, TestMachine, text } from "../../../../support/storage/test-machine.ts";
-import { recordsSize } from "../../../../../server/state/mvcc/wire-response.ts";
+import { isBorrowedBuffer, MAX_POOLED_BYTES } from "#/server/lib/base/buffer-pool.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { TINY_BYTES } from "#/server/lib/memory/client-limits.ts";
+import { RECORD_OVERHEAD_BYTES } from "#/server/state/mvcc/key-version.ts";
+import { RangeResponseBuffer } from "#/server/state/mvcc/range-response-buffer.ts";
+import { buildRangeResponse, RangeWireResponse, readRange } from "#/server/state/mvcc/range-wire-response.ts";
+import { decodeRecord, encodeRecord, withoutValue } from "#/server/state/mvcc/record-codec.ts";
+import { SLICE_BYTES, wireResponseEncoder } from "#/server/state/mvcc/wire-response.ts";
+import type { RangeFrame } from "#/server/state/mvcc/range-plan.ts";
+import { RangeRequestSchema, RangeResponseSchema, type RangeResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { BATCH_BYTES } from "#/server/state/mvcc/fetching.ts";
+import { bytes as utf8, TestMachine, text } from "#/test/support/storage/test-machine.ts";
+import { recordsSize } from "#/server/state/mvcc/wire-response.ts";
 
 const encode = wireResponseEncoder(RangeResponseSchema);
 const counter = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 2 ** 40 }));

@@ -1,7 +1,7 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { KeyValueSchema } from "../../../../../server/lib/proto/gen/kv_pb.js";
+import { KeyValueSchema } from "#/server/lib/proto/gen/kv_pb.js";
 import {
   decodeRecord,
   decodeRecordHeader,
@@ -9,7 +9,7 @@ import {
   encodeTombstone,
   recordValue,
   withoutValue,
-} from "../../../../../server/state/mvcc/record-codec.ts";
+} from "#/server/state/mvcc/record-codec.ts";
 
 const counter = fc.oneof(fc.integer({ min: 0, max: 300 }), fc.maxSafeNat());
 const array = fc.uint8Array({ maxLength: 200 });

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Pace } from "../../../../../server/lib/base/pace.ts";
-import { resolveAll } from "../../../../../server/state/mvcc/resolve-all.ts";
+import { Pace } from "#/server/lib/base/pace.ts";
+import { resolveAll } from "#/server/state/mvcc/resolve-all.ts";
 
 const reservations = (list) => list.filter(Number.isInteger).toSorted((a, b) => a - b);
 

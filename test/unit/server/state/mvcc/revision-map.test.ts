@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Doorkeeper } from "../../../../../server/state/mvcc/doorkeeper.ts";
-import { RevisionMap } from "../../../../../server/state/mvcc/revision-map.ts";
+import { Doorkeeper } from "#/server/state/mvcc/doorkeeper.ts";
+import { RevisionMap } from "#/server/state/mvcc/revision-map.ts";
 
 test("revisions never collide, however large their main and sub revisions are", async () => {
   const mains = [1, 2, 2 ** 32 + 1, 2 ** 43 - 2, 2 ** 43 - 1, 2 ** 43, Number.MAX_SAFE_INTEGER];

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { encodeRecord, recordValue } from "../../../../../server/state/mvcc/record-codec.ts";
-import { sortByValue } from "../../../../../server/state/mvcc/sort-by-value.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { encodeRecord, recordValue } from "#/server/state/mvcc/record-codec.ts";
+import { sortByValue } from "#/server/state/mvcc/sort-by-value.ts";
 
 const METADATA = { createRevision: 1, modRevision: 1, version: 1, lease: 0n };
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { TreeIndex } from "../../../../../server/state/mvcc/tree-index.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { TreeIndex } from "#/server/state/mvcc/tree-index.ts";
 
 const FIRST_VERSION = { main: 2, sub: 0, isTombstone: false, createRevision: 2, version: 1, rowBytes: 1 };
 const registryName = (n) => `/registry/${String(n).padStart(6, "0")}`;

@@ -1,13 +1,13 @@
 import { deepStrictEqual } from "node:assert";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { keyUnits } from "../../../../../server/lib/base/pace.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import type { KeyIndex } from "../../../../../server/state/mvcc/key-index.ts";
-import type { KeyRange } from "../../../../../server/state/mvcc/key-range.ts";
-import type { KeyVersion } from "../../../../../server/state/mvcc/key-version.ts";
-import { TreeIndex } from "../../../../../server/state/mvcc/tree-index.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+import { keyUnits } from "#/server/lib/base/pace.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import type { KeyIndex } from "#/server/state/mvcc/key-index.ts";
+import type { KeyRange } from "#/server/state/mvcc/key-range.ts";
+import type { KeyVersion } from "#/server/state/mvcc/key-version.ts";
+import { TreeIndex } from "#/server/state/mvcc/tree-index.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const ALL: KeyRange = { from: "", to: undefined, isSingle: false };
 

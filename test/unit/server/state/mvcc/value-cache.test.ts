@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { ValueCache } from "../../../../../server/state/mvcc/value-cache.ts";
+import { ValueCache } from "#/server/state/mvcc/value-cache.ts";
 
 test("the cache stays within its limit, evicts unused records and keeps used ones", () => {
   const cache = new ValueCache(100_000);

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { Event_EventType } from "../../../../../server/lib/proto/gen/kv_pb.js";
-import type { Event } from "../../../../../server/lib/proto/gen/kv_pb.js";
-import type { KeyChange } from "../../../../../server/state/mvcc/events.ts";
-import { WatchHub } from "../../../../../server/state/mvcc/watch-hub.ts";
-import type { Watcher } from "../../../../../server/state/mvcc/watch-hub.ts";
-import { bytes, TestMachine, text } from "../../../../support/storage/test-machine.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { Event_EventType } from "#/server/lib/proto/gen/kv_pb.js";
+import type { Event } from "#/server/lib/proto/gen/kv_pb.js";
+import type { KeyChange } from "#/server/state/mvcc/events.ts";
+import { WatchHub } from "#/server/state/mvcc/watch-hub.ts";
+import type { Watcher } from "#/server/state/mvcc/watch-hub.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 
 interface Recorder extends Watcher {
   readonly received: string[];

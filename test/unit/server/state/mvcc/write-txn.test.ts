@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { TestMachine, bytes } from "../../../../support/storage/test-machine.ts";
+import { TestMachine, bytes } from "#/test/support/storage/test-machine.ts";
 
 const EVERY_KEY = { from: "", to: undefined, isSingle: false };
 

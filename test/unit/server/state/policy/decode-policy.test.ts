@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { decodePolicy } from "../../../../../server/process/config/sources/decode-policy.ts";
-import { keyText } from "../../../../../server/state/policy/key-text.ts";
+import { decodePolicy } from "#/server/process/config/sources/decode-policy.ts";
+import { keyText } from "#/server/state/policy/key-text.ts";
 
 const YAML = `# The shared cluster
 limits:

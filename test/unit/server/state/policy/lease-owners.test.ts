@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { limitLeases } from "../../../../../server/api/services/policy/limit-leases.ts";
-import { DomainError } from "../../../../../server/lib/base/domain-error.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { Account } from "../../../../../server/state/policy/account.ts";
-import { LeaseOwners } from "../../../../../server/state/policy/lease-owners.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
+import { limitLeases } from "#/server/api/services/policy/limit-leases.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { Account } from "#/server/state/policy/account.ts";
+import { LeaseOwners } from "#/server/state/policy/lease-owners.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const lessorWith = (...ids: bigint[]) => ({ lookup: (id) => ids.find((each) => each === id), onRevoked: undefined });
 

@@ -1,19 +1,19 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { Access } from "../../../../../server/api/services/access.ts";
-import { writeWithinQuota, type GrowingCommand } from "../../../../../server/api/services/policy/write-within-quota.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import type { Deferred } from "../../../../../server/state/mvcc/deferred.ts";
-import type { Fetching } from "../../../../../server/state/mvcc/fetching.ts";
-import type { Node } from "../../../../../server/member/assembly/node.ts";
-import { ActivePolicy } from "../../../../../server/state/policy/active-policy.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
-import { Permission_Type as PermissionType } from "../../../../../server/lib/proto/gen/auth_pb.js";
-import { PutRequestSchema, TxnRequestSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { statusOf } from "../../../../../server/lib/rpc/fault-status.ts";
-import type { CallContext } from "../../../../../server/lib/rpc/service.ts";
-import { Code } from "../../../../../server/lib/rpc/status.ts";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { Access } from "#/server/api/services/access.ts";
+import { writeWithinQuota, type GrowingCommand } from "#/server/api/services/policy/write-within-quota.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import type { Deferred } from "#/server/state/mvcc/deferred.ts";
+import type { Fetching } from "#/server/state/mvcc/fetching.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { ActivePolicy } from "#/server/state/policy/active-policy.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import { Permission_Type as PermissionType } from "#/server/lib/proto/gen/auth_pb.js";
+import { PutRequestSchema, TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { statusOf } from "#/server/lib/rpc/fault-status.ts";
+import type { CallContext } from "#/server/lib/rpc/service.ts";
+import { Code } from "#/server/lib/rpc/status.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 /** Returns a put whose key and value count as `size` bytes. Each has two bytes of encoding. */
 const putOf = (key: string, size = 20) =>

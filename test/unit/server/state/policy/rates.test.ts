@@ -1,16 +1,16 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
-import { AccountTable } from "../../../../../server/state/policy/account-table.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
-import { Admission, admissionDependencies } from "../../../../../server/state/policy/rates/admission.ts";
-import { CountedWatch } from "../../../../../server/state/policy/rates/counted-watch.ts";
-import { simpleDemands, slicedDemands } from "../../../../../server/state/policy/rates/demand.ts";
-import type { Operation } from "../../../../../server/state/policy/total-by-account.ts";
-import { RequestOpSchema } from "../../../../../server/lib/proto/gen/rpc_pb.js";
-import { statusOf } from "../../../../../server/lib/rpc/fault-status.ts";
-import { ManualClock } from "../../../../support/time/manual-clock.ts";
-import { bytes, TestMachine } from "../../../../support/storage/test-machine.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { AccountTable } from "#/server/state/policy/account-table.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import { Admission, admissionDependencies } from "#/server/state/policy/rates/admission.ts";
+import { CountedWatch } from "#/server/state/policy/rates/counted-watch.ts";
+import { simpleDemands, slicedDemands } from "#/server/state/policy/rates/demand.ts";
+import type { Operation } from "#/server/state/policy/total-by-account.ts";
+import { RequestOpSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { statusOf } from "#/server/lib/rpc/fault-status.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 type Op = MessageInitShape<typeof RequestOpSchema>;
 

@@ -1,15 +1,15 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { runToCompletion, type Slices } from "../../../../../server/lib/base/slices.ts";
-import { keyRange } from "../../../../../server/state/mvcc/key-range.ts";
-import { putPayloadBytes } from "../../../../../server/state/mvcc/record-codec.ts";
-import { AccountTable } from "../../../../../server/state/policy/account-table.ts";
-import { ActivePolicy } from "../../../../../server/state/policy/active-policy.ts";
-import { committedBytes } from "../../../../../server/state/policy/committed-bytes.ts";
-import { parsePolicy } from "../../../../../server/state/policy/parse-policy.ts";
-import type { Policy } from "../../../../../server/state/policy/policy.ts";
-import { bytes, TestMachine, text, type RequestInit } from "../../../../support/storage/test-machine.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+import { runToCompletion, type Slices } from "#/server/lib/base/slices.ts";
+import { keyRange } from "#/server/state/mvcc/key-range.ts";
+import { putPayloadBytes } from "#/server/state/mvcc/record-codec.ts";
+import { AccountTable } from "#/server/state/policy/account-table.ts";
+import { ActivePolicy } from "#/server/state/policy/active-policy.ts";
+import { committedBytes } from "#/server/state/policy/committed-bytes.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import type { Policy } from "#/server/state/policy/policy.ts";
+import { bytes, TestMachine, text, type RequestInit } from "#/test/support/storage/test-machine.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const PREFIXES = ["", "/", "/a", "/a/", "/a/a/", "/a/b", "/b/", "/b/a/"];
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { bucketKey, PRIVATE_ROWS } from "../../../../../server/storage/backend/buckets.ts";
-import { uint64Bytes } from "../../../../../server/storage/backend/uint64.ts";
-import { readGroups } from "../../../../../server/storage/checksums/row-groups.ts";
-import { discardUnfinishedRevision } from "../../../../../server/storage/backend/discard-unfinished-revision.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
+import { bucketKey, PRIVATE_ROWS } from "#/server/storage/backend/buckets.ts";
+import { uint64Bytes } from "#/server/storage/backend/uint64.ts";
+import { readGroups } from "#/server/storage/checksums/row-groups.ts";
+import { discardUnfinishedRevision } from "#/server/storage/backend/discard-unfinished-revision.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 import { LIMITS, openChecked, recordKey, rowsOf } from "../checksums/checked-store.ts";
 
 const MARKER = { key: bucketKey("private", PRIVATE_ROWS.unfinishedRevision), value: uint64Bytes(3) };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
-import type { StoreOperation } from "../../../../../server/storage/backend/store.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import type { StoreOperation } from "#/server/storage/backend/store.ts";
 
 function operation(key: string, value: string | undefined): StoreOperation {
   return { key: Buffer.from(key), value: value === undefined ? undefined : Buffer.from(value) };

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { compareBytes } from "../../../../../server/lib/base/bytes.ts";
-import { decodeRevision, encodeRevision, rowKey } from "../../../../../server/storage/backend/revision.ts";
+import { compareBytes } from "#/server/lib/base/bytes.ts";
+import { decodeRevision, encodeRevision, rowKey } from "#/server/storage/backend/revision.ts";
 
 const revision = fc.record({ main: fc.maxSafeNat(), sub: fc.maxSafeNat(), isTombstone: fc.boolean() });
 

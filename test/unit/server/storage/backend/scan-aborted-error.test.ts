@@ -1,9 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  retryAbortedScan,
-  MAX_SCAN_ATTEMPTS,
-  ScanAbortedError,
-} from "../../../../../server/storage/backend/scan-aborted-error.ts";
+import { retryAbortedScan, MAX_SCAN_ATTEMPTS, ScanAbortedError } from "#/server/storage/backend/scan-aborted-error.ts";
 
 test.each([
   [MAX_SCAN_ATTEMPTS - 1, "succeeds"],

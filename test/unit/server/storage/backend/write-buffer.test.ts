@@ -6,13 +6,13 @@ import {
   META,
   PRIVATE_BUCKET,
   splitBucketKey,
-} from "../../../../../server/storage/backend/buckets.ts";
-import { confStateJson, parseConfState } from "../../../../../server/storage/backend/conf-state-json.ts";
-import { WriteBuffer } from "../../../../../server/storage/backend/write-buffer.ts";
-import { compareBytes } from "../../../../../server/lib/base/bytes.ts";
-import { rowKey } from "../../../../../server/storage/backend/revision.ts";
-import { RevisionRows } from "../../../../../server/storage/backend/revision-rows.ts";
-import { runToCompletion } from "../../../../../server/lib/base/slices.ts";
+} from "#/server/storage/backend/buckets.ts";
+import { confStateJson, parseConfState } from "#/server/storage/backend/conf-state-json.ts";
+import { WriteBuffer } from "#/server/storage/backend/write-buffer.ts";
+import { compareBytes } from "#/server/lib/base/bytes.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
+import { RevisionRows } from "#/server/storage/backend/revision-rows.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 /** The log position for `seal`, which closes the buffered writes into a batch that is then flushed to the store. */

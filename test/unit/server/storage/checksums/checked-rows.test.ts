@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { bucketKey, bucketRange } from "../../../../../server/storage/backend/buckets.ts";
-import { byteString, bytesOf } from "../../../../../server/lib/base/byte-string.ts";
-import { combineCrc32c, crc32c } from "../../../../../server/lib/base/crc32c.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { storedChecksum, withChecksum } from "../../../../../server/storage/checksums/row-checksum.ts";
-import { readGroups } from "../../../../../server/storage/checksums/row-groups.ts";
-import { DamageError } from "../../../../../server/lib/ports/damage-error.ts";
-import { searchSize, TEST_SEED } from "../../../../support/harness/test-seed.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
+import { bucketKey, bucketRange } from "#/server/storage/backend/buckets.ts";
+import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
+import { combineCrc32c, crc32c } from "#/server/lib/base/crc32c.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { storedChecksum, withChecksum } from "#/server/storage/checksums/row-checksum.ts";
+import { readGroups } from "#/server/storage/checksums/row-groups.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import { searchSize, TEST_SEED } from "#/test/support/harness/test-seed.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 import { EVERYTHING, openChecked, recordKey, rowsOf, Workload } from "./checked-store.ts";
 
 const RUNS = Array.from({ length: 150 }, (_, run) => TEST_SEED * 1000 + run);

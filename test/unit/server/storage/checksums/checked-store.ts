@@ -1,10 +1,10 @@
-import { bucketKey, INDEX_PAGES_FROM } from "../../../../../server/storage/backend/buckets.ts";
-import { forEachRow } from "../../../../../server/storage/backend/read-ahead.ts";
-import { rowKey } from "../../../../../server/storage/backend/revision.ts";
-import { byteString, bytesOf } from "../../../../../server/lib/base/byte-string.ts";
-import { CheckedRows, writeFirstGroups } from "../../../../../server/storage/checksums/checked-rows.ts";
-import { readGroups } from "../../../../../server/storage/checksums/row-groups.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
+import { bucketKey, INDEX_PAGES_FROM } from "#/server/storage/backend/buckets.ts";
+import { forEachRow } from "#/server/storage/backend/read-ahead.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
+import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
+import { CheckedRows, writeFirstGroups } from "#/server/storage/checksums/checked-rows.ts";
+import { readGroups } from "#/server/storage/checksums/row-groups.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 
 export const EVERYTHING = { from: Uint8Array.of(0), to: undefined };
 export const LIMITS = { rows: 5, bytes: 200, stepRows: 4 };

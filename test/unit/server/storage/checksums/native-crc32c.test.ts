@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
-import { accelerateCrc32c, crc32c } from "../../../../../server/lib/base/crc32c.ts";
-import { useNativeCrc32c } from "../../../../../server/storage/checksums/native-crc32c.ts";
+import { accelerateCrc32c, crc32c } from "#/server/lib/base/crc32c.ts";
+import { useNativeCrc32c } from "#/server/storage/checksums/native-crc32c.ts";
 
 test("native code gives the same checksums as JavaScript, for any part of an array and any previous value", async () => {
   onTestFinished(() => accelerateCrc32c(undefined));

@@ -1,6 +1,6 @@
 import { statfs } from "node:fs/promises";
 import { expect, test, vi } from "vitest";
-import { freeBytes } from "../../../../../server/storage/disk/free-space.ts";
+import { freeBytes } from "#/server/storage/disk/free-space.ts";
 
 vi.mock("node:fs/promises", () => ({ statfs: vi.fn<typeof statfs>() }));
 

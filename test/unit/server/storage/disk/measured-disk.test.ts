@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { measuredDisk } from "../../../../../server/storage/disk/measured-disk.ts";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { NodeStats } from "../../../../../server/member/tasks/node-stats.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { silentLogger } from "../../../../support/network/peer-member.ts";
+import { measuredDisk } from "#/server/storage/disk/measured-disk.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 test("measures writes and syncs of WAL segments but not of other files", async () => {
   const folder = tempFolder();

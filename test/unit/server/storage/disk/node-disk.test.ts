@@ -2,9 +2,9 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 

@@ -2,12 +2,12 @@ import { existsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { RESERVED_BYTES, diskWithReserve, ReservedSpace } from "../../../../../server/storage/disk/reserved-space.ts";
-import type { Disk } from "../../../../../server/lib/ports/disk.ts";
-import { DiskError, noSpaceError } from "../../../../../server/lib/ports/disk-error.ts";
-import type { Logger } from "../../../../../server/lib/ports/logger.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { RESERVED_BYTES, diskWithReserve, ReservedSpace } from "#/server/storage/disk/reserved-space.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import { DiskError, noSpaceError } from "#/server/lib/ports/disk-error.ts";
+import type { Logger } from "#/server/lib/ports/logger.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { unsyncedDisk } from "../../../../../server/storage/disk/unsynced-disk.ts";
-import type { Disk } from "../../../../../server/lib/ports/disk.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { unsyncedDisk } from "#/server/storage/disk/unsynced-disk.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("an unsynced disk stores writes without ever calling sync", async () => {
   let syncs = 0;

@@ -1,9 +1,9 @@
 import { rmSync } from "node:fs";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { manifestPath } from "../../../../../server/storage/leveldb/leveldb-manifest.ts";
-import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { manifestPath } from "#/server/storage/leveldb/leveldb-manifest.ts";
+import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("a manifest that LevelDB replaces during the check is not damage, and a deleted one is", async () => {
   const folder = tempFolder();

@@ -1,14 +1,14 @@
 import * as fc from "fast-check";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { KEY_PREFIX } from "../../../../../server/storage/backend/buckets.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
-import { ScanAbortedError } from "../../../../../server/storage/backend/scan-aborted-error.ts";
-import type { StoreOperation, StoreRange, StoreRow, StoreScan } from "../../../../../server/storage/backend/store.ts";
-import type { LeveldownScan } from "../../../../../server/storage/leveldb/leveldown-scan.ts";
-import { openLeveldownStore } from "../../../../../server/storage/leveldb/leveldown-store.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { searchSize } from "../../../../support/harness/test-seed.ts";
+import { KEY_PREFIX } from "#/server/storage/backend/buckets.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { ScanAbortedError } from "#/server/storage/backend/scan-aborted-error.ts";
+import type { StoreOperation, StoreRange, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
+import type { LeveldownScan } from "#/server/storage/leveldb/leveldown-scan.ts";
+import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const ALL: StoreRange = { from: new Uint8Array(), to: undefined };
 const UNSYNCED = { sync: false };

@@ -2,21 +2,17 @@ import { appendFileSync, cpSync, renameSync, rmSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import type { StoreRow } from "../../../../../server/storage/backend/store.ts";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { DatabaseHandle } from "../../../../../server/storage/leveldb/database-handle.ts";
-import { manifestPath } from "../../../../../server/storage/leveldb/leveldb-manifest.ts";
-import { openLeveldownStore, type MemberStoreOptions } from "../../../../../server/storage/leveldb/leveldown-store.ts";
-import {
-  FLUSH_WAIT_MS,
-  MAX_GROWTH_BYTES,
-  MAX_SLOW_FLUSHES,
-} from "../../../../../server/storage/leveldb/routine-reopener.ts";
-import * as timers from "../../../../../server/lib/timers/after.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { filesEndingWith, overwrite } from "../../../../support/storage/damaged-files.ts";
-import { memberStoreOptions } from "../../../../support/storage/member-store-options.ts";
+import type { StoreRow } from "#/server/storage/backend/store.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { DatabaseHandle } from "#/server/storage/leveldb/database-handle.ts";
+import { manifestPath } from "#/server/storage/leveldb/leveldb-manifest.ts";
+import { openLeveldownStore, type MemberStoreOptions } from "#/server/storage/leveldb/leveldown-store.ts";
+import { FLUSH_WAIT_MS, MAX_GROWTH_BYTES, MAX_SLOW_FLUSHES } from "#/server/storage/leveldb/routine-reopener.ts";
+import * as timers from "#/server/lib/timers/after.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { filesEndingWith, overwrite } from "#/test/support/storage/damaged-files.ts";
+import { memberStoreOptions } from "#/test/support/storage/member-store-options.ts";
 
 const leveldown = createRequire(import.meta.url)("leveldown").prototype;
 const ALL_KEYS = { from: new Uint8Array(), to: undefined };

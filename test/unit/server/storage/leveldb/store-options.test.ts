@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { storeOptions } from "../../../../../server/storage/leveldb/store-options.ts";
+import { storeOptions } from "#/server/storage/leveldb/store-options.ts";
 
 test.each([
   { mib: 512, files: 1_048_576, tables: 1256 },

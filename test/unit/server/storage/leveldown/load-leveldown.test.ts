@@ -2,8 +2,8 @@ import { spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { ARM64_MINIMUM } from "../../../../../server/storage/leveldown/load-leveldown.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { ARM64_MINIMUM } from "#/server/storage/leveldown/load-leveldown.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("the error and the manual state the newest symbol versions that leveldown's arm64 binary uses", () => {
   const binary = readFileSync("node_modules/leveldown/prebuilds/linux-arm64/node.napi.armv8.node", "latin1");

@@ -1,14 +1,8 @@
 import { expect, test } from "vitest";
-import {
-  decodeMeta,
-  encodeMeta,
-  getUint64,
-  PAGE_BYTES,
-  setUint64,
-} from "../../../../../server/storage/snapshot/bbolt-format.ts";
-import { BboltReader } from "../../../../../server/storage/snapshot/bbolt-reader.ts";
-import { BboltWriter, encodeMetas } from "../../../../../server/storage/snapshot/bbolt-writer.ts";
-import { gather } from "../../../../support/storage/snapshot-rows.ts";
+import { decodeMeta, encodeMeta, getUint64, PAGE_BYTES, setUint64 } from "#/server/storage/snapshot/bbolt-format.ts";
+import { BboltReader } from "#/server/storage/snapshot/bbolt-reader.ts";
+import { BboltWriter, encodeMetas } from "#/server/storage/snapshot/bbolt-writer.ts";
+import { gather } from "#/test/support/storage/snapshot-rows.ts";
 
 /** The offsets of a page's fields, and of those of its first element. */
 const [ID, FLAGS, COUNT, OVERFLOW, ROW_FLAGS, CHILD, VALUE_SIZE] = [0, 8, 10, 12, 16, 24, 28];

@@ -1,18 +1,18 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { must } from "../../../../../server/lib/base/assert.ts";
-import { compareBytes } from "../../../../../server/lib/base/bytes.ts";
-import type { DiskFile } from "../../../../../server/lib/ports/disk.ts";
-import { BboltReader } from "../../../../../server/storage/snapshot/bbolt-reader.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { compareBytes } from "#/server/lib/base/bytes.ts";
+import type { DiskFile } from "#/server/lib/ports/disk.ts";
+import { BboltReader } from "#/server/storage/snapshot/bbolt-reader.ts";
 import {
   BboltWriter,
   encodeMetas,
   type DatabaseLayout,
   type PageAllocator,
-} from "../../../../../server/storage/snapshot/bbolt-writer.ts";
-import { databaseBytes } from "../../../../../server/storage/snapshot/database-stream.ts";
-import { gather } from "../../../../support/storage/snapshot-rows.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+} from "#/server/storage/snapshot/bbolt-writer.ts";
+import { databaseBytes } from "#/server/storage/snapshot/database-stream.ts";
+import { gather } from "#/test/support/storage/snapshot-rows.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 type Row = readonly [Uint8Array, Uint8Array];
 

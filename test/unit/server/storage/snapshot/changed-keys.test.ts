@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ChangedKeys } from "../../../../../server/storage/snapshot/changed-keys.ts";
+import { ChangedKeys } from "#/server/storage/snapshot/changed-keys.ts";
 
 test("of rows that arrive newest first, each key keeps the first, even after the table has grown", () => {
   const changed = new ChangedKeys();

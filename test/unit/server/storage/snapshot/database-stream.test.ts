@@ -1,14 +1,10 @@
 import { expect, test } from "vitest";
-import { PAGE_BYTES } from "../../../../../server/storage/snapshot/bbolt-format.ts";
-import { BboltReader } from "../../../../../server/storage/snapshot/bbolt-reader.ts";
-import {
-  databaseBytes,
-  databaseChunks,
-  layOutDatabase,
-} from "../../../../../server/storage/snapshot/database-stream.ts";
-import { LayoutOverflowError } from "../../../../../server/storage/snapshot/reserved-layout.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { gather } from "../../../../support/storage/snapshot-rows.ts";
+import { PAGE_BYTES } from "#/server/storage/snapshot/bbolt-format.ts";
+import { BboltReader } from "#/server/storage/snapshot/bbolt-reader.ts";
+import { databaseBytes, databaseChunks, layOutDatabase } from "#/server/storage/snapshot/database-stream.ts";
+import { LayoutOverflowError } from "#/server/storage/snapshot/reserved-layout.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { gather } from "#/test/support/storage/snapshot-rows.ts";
 
 const BUCKETS = ["meta", "key", "alarm"];
 const KIB = 1024;

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { drainDatabase } from "../../../../../server/storage/snapshot/drain-database.ts";
-import { readDatabase, type SnapshotRow } from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import { goldenFile } from "../../../../support/harness/golden.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { writeDatabase } from "../../../../support/storage/write-database.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { drainDatabase } from "#/server/storage/snapshot/drain-database.ts";
+import { readDatabase, type SnapshotRow } from "#/server/storage/snapshot/snapshot-file.ts";
+import { goldenFile } from "#/test/support/harness/golden.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "#/test/support/storage/snapshot-rows.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { writeDatabase } from "#/test/support/storage/write-database.ts";
 
 function sortRows(rows: readonly SnapshotRow[]): readonly SnapshotRow[] {
   return rows.toSorted((a, b) => a.bucket.localeCompare(b.bucket) || Buffer.compare(a.key, b.key));

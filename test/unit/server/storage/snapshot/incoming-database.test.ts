@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { encodeRevision } from "../../../../../server/storage/backend/revision.ts";
-import type { DiskFile } from "../../../../../server/lib/ports/disk.ts";
-import { fileMethods } from "../../../../../server/lib/ports/file-methods.ts";
-import { decodeStreamLayout, PAGE_BYTES } from "../../../../../server/storage/snapshot/bbolt-format.ts";
-import { layOutDatabase } from "../../../../../server/storage/snapshot/database-stream.ts";
-import { incomingDatabase } from "../../../../../server/storage/snapshot/incoming-database.ts";
-import type { SnapshotRow } from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
-import { layOutByTotals, writeDatabase } from "../../../../support/storage/write-database.ts";
+import { encodeRevision } from "#/server/storage/backend/revision.ts";
+import type { DiskFile } from "#/server/lib/ports/disk.ts";
+import { fileMethods } from "#/server/lib/ports/file-methods.ts";
+import { decodeStreamLayout, PAGE_BYTES } from "#/server/storage/snapshot/bbolt-format.ts";
+import { layOutDatabase } from "#/server/storage/snapshot/database-stream.ts";
+import { incomingDatabase } from "#/server/storage/snapshot/incoming-database.ts";
+import type { SnapshotRow } from "#/server/storage/snapshot/snapshot-file.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "#/test/support/storage/snapshot-rows.ts";
+import { layOutByTotals, writeDatabase } from "#/test/support/storage/write-database.ts";
 
 /** The layout of a release that does not mark its snapshots. */
 const layOutUnmarked: typeof layOutDatabase = async (...args) => ({

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { BboltWriter } from "../../../../../server/storage/snapshot/bbolt-writer.ts";
-import { reservedLayout } from "../../../../../server/storage/snapshot/reserved-layout.ts";
+import { BboltWriter } from "#/server/storage/snapshot/bbolt-writer.ts";
+import { reservedLayout } from "#/server/storage/snapshot/reserved-layout.ts";
 
 const KEY = new Uint8Array(18);
 const VALUES = new Uint8Array(2_000_000);

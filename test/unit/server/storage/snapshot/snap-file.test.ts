@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { WireError } from "../../../../../server/lib/proto/wire-error.ts";
+import { WireError } from "#/server/lib/proto/wire-error.ts";
 import {
   decodeSnapFile,
   encodeSnapFile,
   receivedDatabaseName,
   snapFileIndex,
   snapFileName,
-} from "../../../../../server/storage/snapshot/snap-file.ts";
+} from "#/server/storage/snapshot/snap-file.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const FILE = encodeSnapFile({ data: Uint8Array.of(1, 2, 3), metadata: { index: 300, term: 2, confState } });

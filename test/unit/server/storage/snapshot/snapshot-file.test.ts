@@ -1,19 +1,14 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { BboltReader } from "../../../../../server/storage/snapshot/bbolt-reader.ts";
-import { SnapshotError } from "../../../../../server/storage/snapshot/snapshot-error.ts";
-import {
-  hasTrailer,
-  readDatabase,
-  snapshotStatus,
-  verifyTrailer,
-} from "../../../../../server/storage/snapshot/snapshot-file.ts";
-import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "../../../../support/storage/snapshot-rows.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { appendTrailer, writeDatabase } from "../../../../support/storage/write-database.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { BboltReader } from "#/server/storage/snapshot/bbolt-reader.ts";
+import { SnapshotError } from "#/server/storage/snapshot/snapshot-error.ts";
+import { hasTrailer, readDatabase, snapshotStatus, verifyTrailer } from "#/server/storage/snapshot/snapshot-file.ts";
+import { goldenFile, goldenPath } from "#/test/support/harness/golden.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { ETCD_BUCKETS, gather, metaRows, putRow, slicesOf } from "#/test/support/storage/snapshot-rows.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { appendTrailer, writeDatabase } from "#/test/support/storage/write-database.ts";
 
 const goldens = ["empty", "keys100", "compacted", "auth", "tree3"];
 

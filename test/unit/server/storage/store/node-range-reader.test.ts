@@ -1,9 +1,9 @@
 import { openSync, closeSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { NodeRangeReader } from "../../../../../server/storage/store/node-range-reader.ts";
-import { ReadThread } from "../../../../../server/storage/store/read-thread.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { NodeRangeReader } from "#/server/storage/store/node-range-reader.ts";
+import { ReadThread } from "#/server/storage/store/read-thread.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const CONTENT = Uint8Array.from({ length: 100_000 }, (_, index) => (index * 7) % 251);
 

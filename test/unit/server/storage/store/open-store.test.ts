@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { bucketKey } from "../../../../../server/storage/backend/buckets.ts";
-import { openDiskStore } from "../../../../../server/storage/store/open-store.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { bucketKey } from "#/server/storage/backend/buckets.ts";
+import { openDiskStore } from "#/server/storage/store/open-store.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import { recordKey, rowsOf } from "../checksums/checked-store.ts";
 
 const records = (from, length) =>

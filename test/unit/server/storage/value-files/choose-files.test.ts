@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { chooseFiles, garbageToCollect } from "../../../../../server/storage/value-files/choose-files.ts";
+import { chooseFiles, garbageToCollect } from "#/server/storage/value-files/choose-files.ts";
 
 /** Returns files of 100 bytes with these live bytes, numbered from 1. */
 const filesWith = (live) => live.map((liveBytes, n) => ({ number: n + 1, sizeBytes: 100, liveBytes }));

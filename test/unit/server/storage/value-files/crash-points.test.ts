@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { decodeRevision } from "../../../../../server/storage/backend/revision.ts";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import { TEST_SEED } from "../../../../support/harness/test-seed.ts";
+import { decodeRevision } from "#/server/storage/backend/revision.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { TEST_SEED } from "#/test/support/harness/test-seed.ts";
 import { readAll, record, recordKey, RECORDS, settle, StoreMachine } from "./store-machine.ts";
 
 const BATCHES = 14;

@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { encodePointer } from "../../../../../server/storage/backend/value-pointer.ts";
-import { crc32c } from "../../../../../server/lib/base/crc32c.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { readSurvivingRecords } from "../../../../../server/storage/value-files/read-surviving-records.ts";
-import { diskRangeReader } from "../../../../support/storage/disk-range-reader.ts";
+import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
+import { crc32c } from "#/server/lib/base/crc32c.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { readSurvivingRecords } from "#/server/storage/value-files/read-surviving-records.ts";
+import { diskRangeReader } from "#/test/support/storage/disk-range-reader.ts";
 import {
   FOLDER,
   put,

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { FileTable } from "../../../../../server/storage/value-files/file-table.ts";
-import { MemoryStore } from "../../../../support/storage/memory-store.ts";
+import { FileTable } from "#/server/storage/value-files/file-table.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 
 const sum = (numbers) => numbers.reduce((total, each) => total + each, 0);
 const byNumber = (table) => table.files.toSorted((a, b) => a.number - b.number);

@@ -1,6 +1,6 @@
 import { describe, expect, test, vi } from "vitest";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { diskRangeReader } from "../../../../support/storage/disk-range-reader.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { diskRangeReader } from "#/test/support/storage/disk-range-reader.ts";
 import {
   FOLDER,
   LIMITS,

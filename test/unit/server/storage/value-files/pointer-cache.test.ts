@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { bucketKey } from "../../../../../server/storage/backend/buckets.ts";
-import { encodeRevision } from "../../../../../server/storage/backend/revision.ts";
-import { encodePointer } from "../../../../../server/storage/backend/value-pointer.ts";
-import { PointerCache } from "../../../../../server/storage/value-files/pointer-cache.ts";
+import { bucketKey } from "#/server/storage/backend/buckets.ts";
+import { encodeRevision } from "#/server/storage/backend/revision.ts";
+import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
+import { PointerCache } from "#/server/storage/value-files/pointer-cache.ts";
 import { record, recordKey, revisionsUpTo } from "./store-machine.ts";
 
 const pointerOf = (n) => ({ file: n + 1, offset: 2 ** 31 + n, length: 300 + n, crc: 2 ** 32 - 1 - n });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { openDiskStore } from "../../../../../server/storage/store/open-store.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { openDiskStore } from "#/server/storage/store/open-store.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 import { put } from "./store-machine.ts";
 
 test("a store's size counts its value files once", async ({ onTestFinished }) => {

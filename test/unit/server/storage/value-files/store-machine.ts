@@ -1,16 +1,13 @@
-import { bucketKey, bucketRange } from "../../../../../server/storage/backend/buckets.ts";
-import { encodeRevision } from "../../../../../server/storage/backend/revision.ts";
-import type { Store, StoreRow, StoreScan } from "../../../../../server/storage/backend/store.ts";
-import type { Random } from "../../../../../server/lib/base/prng.ts";
-import { DiskError, noSpaceError } from "../../../../../server/lib/ports/disk-error.ts";
-import type {
-  ValueFileLimits,
-  ValueFileOptions,
-} from "../../../../../server/storage/value-files/value-file-options.ts";
-import { openValueFileStore } from "../../../../../server/storage/value-files/value-file-store.ts";
-import { SimulatedStores } from "../../../../simulation/server/member/simulated-stores.ts";
-import { diskRangeReader } from "../../../../support/storage/disk-range-reader.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { bucketKey, bucketRange } from "#/server/storage/backend/buckets.ts";
+import { encodeRevision } from "#/server/storage/backend/revision.ts";
+import type { Store, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { DiskError, noSpaceError } from "#/server/lib/ports/disk-error.ts";
+import type { ValueFileLimits, ValueFileOptions } from "#/server/storage/value-files/value-file-options.ts";
+import { openValueFileStore } from "#/server/storage/value-files/value-file-store.ts";
+import { SimulatedStores } from "#/test/simulation/server/member/simulated-stores.ts";
+import { diskRangeReader } from "#/test/support/storage/disk-range-reader.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 export const FOLDER = "/store";
 export const RECORDS = bucketRange("key");

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { bucketKey } from "../../../../../server/storage/backend/buckets.ts";
-import { encodePointer, isPointerRow } from "../../../../../server/storage/backend/value-pointer.ts";
-import { PointerCache } from "../../../../../server/storage/value-files/pointer-cache.ts";
-import { lookUpRows } from "../../../../../server/storage/value-files/row-lookup.ts";
+import { bucketKey } from "#/server/storage/backend/buckets.ts";
+import { encodePointer, isPointerRow } from "#/server/storage/backend/value-pointer.ts";
+import { PointerCache } from "#/server/storage/value-files/pointer-cache.ts";
+import { lookUpRows } from "#/server/storage/value-files/row-lookup.ts";
 import {
   diskFullError,
   FOLDER,
@@ -17,7 +17,7 @@ import {
   StoreMachine,
   LIMITS,
 } from "./store-machine.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
 
 const FIRST_FILE = `${FOLDER}/000001.val`;
 

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
-import { encodePointer } from "../../../../../server/storage/backend/value-pointer.ts";
-import { crc32c } from "../../../../../server/lib/base/crc32c.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { ValueReader } from "../../../../../server/storage/value-files/value-reader.ts";
+import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
+import { crc32c } from "#/server/lib/base/crc32c.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { ValueReader } from "#/server/storage/value-files/value-reader.ts";
 import { FOLDER, record, recordKey } from "./store-machine.ts";
 
 const CONTENT = record(1, 200);

@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Entry } from "../../../../../server/lib/proto/raft-message.ts";
-import { CommittedEntries } from "../../../../../server/storage/wal/committed-entries.ts";
-import type { WalItem } from "../../../../../server/storage/wal/wal-contents.ts";
+import type { Entry } from "#/server/lib/proto/raft-message.ts";
+import { CommittedEntries } from "#/server/storage/wal/committed-entries.ts";
+import type { WalItem } from "#/server/storage/wal/wal-contents.ts";
 
 function entry(index: number, term: number): Entry {
   return { type: 0, term, index, data: Uint8Array.of(term) };

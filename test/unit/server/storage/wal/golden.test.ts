@@ -1,15 +1,15 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import { decodeEntryRequest } from "../../../../../server/lib/proto/nested-requests.ts";
-import { EntryType } from "../../../../../server/lib/proto/raft-message.ts";
-import { readWal, type WalItem } from "../../../../../server/storage/wal/wal-contents.ts";
-import { Wal } from "../../../../../server/storage/wal/wal.ts";
-import { goldenFile, goldenPath } from "../../../../support/harness/golden.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
-import { asGoContents, type GoContents, writeSampleLog } from "../../../../support/storage/wal-sample.ts";
-import { readSnapshotMarkers } from "../../../../support/storage/wal-markers.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { decodeEntryRequest } from "#/server/lib/proto/nested-requests.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { readWal, type WalItem } from "#/server/storage/wal/wal-contents.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { goldenFile, goldenPath } from "#/test/support/harness/golden.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { asGoContents, type GoContents, writeSampleLog } from "#/test/support/storage/wal-sample.ts";
+import { readSnapshotMarkers } from "#/test/support/storage/wal-markers.ts";
 
 function goldenJson(name: string): GoContents {
   return JSON.parse(new TextDecoder().decode(goldenFile(name)));

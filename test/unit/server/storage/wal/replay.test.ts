@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { RecordWriter } from "../../../../../server/storage/wal/record.ts";
-import { replaySegment, replaySegments } from "../../../../../server/storage/wal/replay.ts";
-import { parseSegmentNames, segmentName, segmentsFrom } from "../../../../../server/storage/wal/segment-name.ts";
-import { verifyWal } from "../../../../../server/storage/wal/verify-wal.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { RecordWriter } from "#/server/storage/wal/record.ts";
+import { replaySegment, replaySegments } from "#/server/storage/wal/replay.ts";
+import { parseSegmentNames, segmentName, segmentsFrom } from "#/server/storage/wal/segment-name.ts";
+import { verifyWal } from "#/server/storage/wal/verify-wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const pathOf = (sequence) => `/wal/${segmentName(sequence, 0).file}`;
 

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { writeDurableFile } from "../../../../../server/storage/disk/durable-file.ts";
-import { DiskError, noSpaceError } from "../../../../../server/lib/ports/disk-error.ts";
-import { SegmentFiles } from "../../../../../server/storage/wal/segment-files.ts";
-import { parseSegmentNames } from "../../../../../server/storage/wal/segment-name.ts";
-import { PREPARED_FILE, SegmentPreparer } from "../../../../../server/storage/wal/segment-preparer.ts";
-import { verifyWal } from "../../../../../server/storage/wal/verify-wal.ts";
-import { removeWal, Wal } from "../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { writeSampleLog } from "../../../../support/storage/wal-sample.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { DiskError, noSpaceError } from "#/server/lib/ports/disk-error.ts";
+import { SegmentFiles } from "#/server/storage/wal/segment-files.ts";
+import { parseSegmentNames } from "#/server/storage/wal/segment-name.ts";
+import { PREPARED_FILE, SegmentPreparer } from "#/server/storage/wal/segment-preparer.ts";
+import { verifyWal } from "#/server/storage/wal/verify-wal.ts";
+import { removeWal, Wal } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { writeSampleLog } from "#/test/support/storage/wal-sample.ts";
 
 const FOLDER = "/wal";
 const FAILURE = new DiskError("use", FOLDER, new Error("EIO"));

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../server/lib/base/prng.ts";
-import type { Entry } from "../../../../../server/lib/proto/raft-message.ts";
-import { WalError } from "../../../../../server/storage/wal/wal-error.ts";
-import { Wal } from "../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import type { Entry } from "#/server/lib/proto/raft-message.ts";
+import { WalError } from "#/server/storage/wal/wal-error.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const folder = "/wal";
 const metadata = Uint8Array.of(1, 2, 3);

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { readLogTail, writeShortLog } from "../../../../../server/storage/wal/log-tail.ts";
-import { RecordType, RecordWriter } from "../../../../../server/storage/wal/record.ts";
-import { segmentName } from "../../../../../server/storage/wal/segment-name.ts";
-import { Wal } from "../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { readLogTail, writeShortLog } from "#/server/storage/wal/log-tail.ts";
+import { RecordType, RecordWriter } from "#/server/storage/wal/record.ts";
+import { segmentName } from "#/server/storage/wal/segment-name.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const metadata = Uint8Array.of(8, 1);
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };

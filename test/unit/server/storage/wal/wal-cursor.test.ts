@@ -1,8 +1,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Entry } from "../../../../../server/lib/proto/raft-message.ts";
-import { Wal } from "../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import type { Entry } from "#/server/lib/proto/raft-message.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const OPTIONS = { metadata: Uint8Array.of(1), segmentBytes: 600 };

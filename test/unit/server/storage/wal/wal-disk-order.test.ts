@@ -1,9 +1,9 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { writeShortLog } from "../../../../../server/storage/wal/log-tail.ts";
-import { segmentName } from "../../../../../server/storage/wal/segment-name.ts";
-import { removeWal, Wal } from "../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
+import { writeShortLog } from "#/server/storage/wal/log-tail.ts";
+import { segmentName } from "#/server/storage/wal/segment-name.ts";
+import { removeWal, Wal } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const FOLDER = "/wal";
 const FIRST_SEGMENT = `${FOLDER}/${segmentName(0, 0).file}`;

@@ -1,12 +1,12 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../server/storage/disk/node-disk.ts";
-import type { Entry, HardState } from "../../../../../server/lib/proto/raft-message.ts";
-import { DiskError } from "../../../../../server/lib/ports/disk-error.ts";
-import { WalError } from "../../../../../server/storage/wal/wal-error.ts";
-import { Wal, walExists } from "../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../support/storage/simulated-disk.ts";
-import { tempFolder } from "../../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import type { Entry, HardState } from "#/server/lib/proto/raft-message.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { WalError } from "#/server/storage/wal/wal-error.ts";
+import { Wal, walExists } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 const folder = "/data/member/wal";
 const metadata = Uint8Array.of(8, 1, 16, 2);

@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { seededRandom } from "../../../../../../server/lib/base/prng.ts";
-import { errorChainMessages } from "../../../../../../tools/error-chain-messages.ts";
-import type { Verdicts } from "../../../../../support/harness/verdicts.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { errorChainMessages } from "#/tools/error-chain-messages.ts";
+import type { Verdicts } from "#/test/support/harness/verdicts.ts";
 import { PastCluster } from "./past-cluster.ts";
 import { Past } from "./past.ts";
 import { etcdReleases, type Release } from "./releases.ts";

@@ -2,10 +2,10 @@ import { execFile } from "node:child_process";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { Cluster, Maintenance } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { releasedEtcdBinaries } from "../../../../../../tools/programs/etcd-binaries.ts";
-import { ClusterMember, freeAddresses, initialClusterFlag } from "../../../../../support/members/cluster.ts";
-import { waitUntil } from "../../../../../support/time/wait-until.ts";
+import { Cluster, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
+import { releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import { ClusterMember, freeAddresses, initialClusterFlag } from "#/test/support/members/cluster.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 export const QUOTA_BYTES = 16 * 1024 * 1024;
 export const PASSWORD = "secret";

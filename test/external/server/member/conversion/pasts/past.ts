@@ -1,6 +1,6 @@
-import type { Random } from "../../../../../../server/lib/base/prng.ts";
-import { Auth, Cluster, KV, Lease } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../../support/clients/etcd-client.ts";
+import type { Random } from "#/server/lib/base/prng.ts";
+import { Auth, Cluster, KV, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 import { eventually, PASSWORD, QUOTA_BYTES, type PastCluster } from "./past-cluster.ts";
 import type { Release } from "./releases.ts";
 

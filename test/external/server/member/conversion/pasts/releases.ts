@@ -5,7 +5,7 @@ import {
   etcdutl37,
   etcdWithV2,
   releasedEtcdBinaries,
-} from "../../../../../../tools/programs/etcd-binaries.ts";
+} from "#/tools/programs/etcd-binaries.ts";
 
 /** A release of etcd, and the tool with which it restores a snapshot. */
 export interface Release {

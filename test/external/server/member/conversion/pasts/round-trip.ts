@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { cpSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { decodeMeta } from "../../../../../../server/storage/snapshot/bbolt-format.ts";
-import { Auth, Lease } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bboltBinary, releasedEtcdBinaries } from "../../../../../../tools/programs/etcd-binaries.ts";
-import type { ClusterMember } from "../../../../../support/members/cluster.ts";
+import { decodeMeta } from "#/server/storage/snapshot/bbolt-format.ts";
+import { Auth, Lease } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bboltBinary, releasedEtcdBinaries } from "#/tools/programs/etcd-binaries.ts";
+import type { ClusterMember } from "#/test/support/members/cluster.ts";
 import { QUOTA_BYTES, run } from "./past-cluster.ts";
 import type { Past } from "./past.ts";
 

@@ -1,4 +1,4 @@
-import type { CertificateFiles, TestCA } from "../../../../../support/tls/certificates.ts";
+import type { CertificateFiles, TestCA } from "#/test/support/tls/certificates.ts";
 import { USERS, type ServerFixture, type User } from "./server-fixture.ts";
 
 /** A client and the credentials that it presents. */

@@ -1,5 +1,5 @@
-import { GATEWAY_ROUTES } from "../../../../../../server/api/gateway/gateway-routes.ts";
-import { pathOf } from "../../../api/bad-input/bad-call.ts";
+import { GATEWAY_ROUTES } from "#/server/api/gateway/gateway-routes.ts";
+import { pathOf } from "#/test/external/server/api/bad-input/bad-call.ts";
 import type { OutcomeTable } from "./outcome-table.ts";
 import type { ServerFixture } from "./server-fixture.ts";
 import type { Caller } from "./callers.ts";

@@ -1,10 +1,10 @@
 import { readFileSync } from "node:fs";
 import { fromBinary, toBinary, type DescMethod } from "@bufbuild/protobuf";
 import { Client, credentials, Metadata } from "@grpc/grpc-js";
-import { Watch } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Code } from "../../../../../../server/lib/rpc/status.ts";
-import { rawExchange, type RawResult } from "../../../../../support/clients/raw-exchange.ts";
-import { pathOf } from "../../../api/bad-input/bad-call.ts";
+import { Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Code } from "#/server/lib/rpc/status.ts";
+import { rawExchange, type RawResult } from "#/test/support/clients/raw-exchange.ts";
+import { pathOf } from "#/test/external/server/api/bad-input/bad-call.ts";
 import { REFUSED } from "./outcome-table.ts";
 import type { ServerFixture } from "./server-fixture.ts";
 import type { Caller } from "./callers.ts";

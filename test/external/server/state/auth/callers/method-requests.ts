@@ -1,8 +1,8 @@
 import { create, type DescMethod, type Message, type MessageInitShape } from "@bufbuild/protobuf";
-import { Permission_Type as Type } from "../../../../../../server/lib/proto/gen/auth_pb.js";
-import { Health } from "../../../../../../server/lib/proto/gen/health_pb.js";
-import { Activity } from "../../../../../../server/lib/proto/gen/kvorum_activity_pb.js";
-import { Membership } from "../../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
+import { Permission_Type as Type } from "#/server/lib/proto/gen/auth_pb.js";
+import { Health } from "#/server/lib/proto/gen/health_pb.js";
+import { Activity } from "#/server/lib/proto/gen/kvorum_activity_pb.js";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmType,
@@ -13,10 +13,10 @@ import {
   Lease,
   Maintenance,
   Watch,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../../server/lib/proto/gen/v3lock_pb.js";
-import { bytes } from "../../../../../support/clients/etcd-client.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 import type { ServerFixture } from "./server-fixture.ts";
 
 /** Describes the request that each caller sends to a method. */

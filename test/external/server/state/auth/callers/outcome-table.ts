@@ -1,4 +1,4 @@
-import { must } from "../../../../../../server/lib/base/assert.ts";
+import { must } from "#/server/lib/base/assert.ts";
 
 /** The outcome when the server closes the connection without reading the request. */
 export const REFUSED = "the connection is closed";

@@ -1,8 +1,8 @@
-import { Client } from "../../../../../../server/client/client.ts";
-import { prefixEnd } from "../../../../../../server/client/prefix-end.ts";
-import { Permission_Type as Type } from "../../../../../../server/lib/proto/gen/auth_pb.js";
-import type { CertificateFiles } from "../../../../../support/tls/certificates.ts";
-import { bytes } from "../../../../../support/clients/etcd-client.ts";
+import { Client } from "#/server/client/client.ts";
+import { prefixEnd } from "#/server/client/prefix-end.ts";
+import { Permission_Type as Type } from "#/server/lib/proto/gen/auth_pb.js";
+import type { CertificateFiles } from "#/test/support/tls/certificates.ts";
+import { bytes } from "#/test/support/clients/etcd-client.ts";
 
 /** The prefix of the keys that the user `reader` may read and the user `writer` may write. */
 export const PREFIX = "k/";

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
-import { messagePrefix, PREFIX_BYTES } from "../../../../../../server/api/grpc/message-reader.ts";
+import { messagePrefix, PREFIX_BYTES } from "#/server/api/grpc/message-reader.ts";
 import {
   Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
@@ -9,9 +9,9 @@ import {
   Lease,
   Maintenance,
   Watch,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Lock } from "../../../../../../server/lib/proto/gen/v3lock_pb.js";
-import { rawCall } from "../../../../../support/network/greedy-host.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import { rawCall } from "#/test/support/network/greedy-host.ts";
 
 /** A client that reads at this rate must never be closed. */
 const SLOW_BYTES_PER_SECOND = 1_000_000;

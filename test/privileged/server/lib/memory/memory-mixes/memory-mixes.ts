@@ -1,21 +1,21 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Option } from "commander";
-import { POLL_MS, STALL_POLLS } from "../../../../../../server/lib/memory/client-limits.ts";
-import { KV, Lease, Maintenance } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
+import { POLL_MS, STALL_POLLS } from "#/server/lib/memory/client-limits.ts";
+import { KV, Lease, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
 import {
   keepOption,
   parseNumber,
   seedOption,
   serverOption,
   suiteCommand,
-} from "../../../../../support/harness/suite-command.ts";
-import { Verdicts } from "../../../../../support/harness/verdicts.ts";
-import { Cluster } from "../../../../../support/members/cluster.ts";
-import { serverBinary } from "../../../../../support/members/server-binary.ts";
-import { MemoryCgroup } from "../../../../../support/processes/memory-cgroup.ts";
-import { processMemory } from "../../../../../support/processes/process-stats.ts";
-import { Connection } from "../../../../../support/clients/raw-connection.ts";
+} from "#/test/support/harness/suite-command.ts";
+import { Verdicts } from "#/test/support/harness/verdicts.ts";
+import { Cluster } from "#/test/support/members/cluster.ts";
+import { serverBinary } from "#/test/support/members/server-binary.ts";
+import { MemoryCgroup } from "#/test/support/processes/memory-cgroup.ts";
+import { processMemory } from "#/test/support/processes/process-stats.ts";
+import { Connection } from "#/test/support/clients/raw-connection.ts";
 import { Data, keyOf, LOADS } from "./loads.ts";
 import { describeMix, drawMix, KNOWN_MIXES } from "./mixes.ts";
 

@@ -1,4 +1,4 @@
-import { seededRandom } from "../../../../../../server/lib/base/prng.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
 import { LOADS } from "./loads.ts";
 
 const MEGABYTE = 1_000_000;

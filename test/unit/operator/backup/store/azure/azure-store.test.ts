@@ -3,11 +3,11 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { AzureStore } from "../../../../../../operator/backup/store/azure/azure-store.ts";
-import { bytesSource } from "../../../../../../operator/backup/store/object-store.ts";
-import { openStore } from "../../../../../../operator/backup/store/open-store.ts";
-import { testJobDependencies } from "../../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
+import { AzureStore } from "#/operator/backup/store/azure/azure-store.ts";
+import { bytesSource } from "#/operator/backup/store/object-store.ts";
+import { openStore } from "#/operator/backup/store/open-store.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 // The tests in test/external/operator/backup run the store against the Azurite emulator. These tests cover responses that Azurite never
 // sends.

@@ -1,7 +1,7 @@
 import { S3ServiceException } from "@aws-sdk/client-s3";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { StoreError, type StoreFault } from "../../../../../../operator/backup/store/object-store.ts";
-import { s3StoreError } from "../../../../../../operator/backup/store/s3/s3-error.ts";
+import { StoreError, type StoreFault } from "#/operator/backup/store/object-store.ts";
+import { s3StoreError } from "#/operator/backup/store/s3/s3-error.ts";
 
 const context = { description: "bucket b at http://s3:9000", operation: "reading k" };
 

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test } from "vitest";
-import { bytesSource, type ObjectSource } from "../../../../../../operator/backup/store/object-store.ts";
-import { S3Store, type S3Options } from "../../../../../../operator/backup/store/s3/s3-store.ts";
-import { partBytesFor, UploadParts } from "../../../../../../operator/backup/store/upload-parts.ts";
-import { fakeS3, type FakeS3 } from "../../../../../support/backup/fake-s3.ts";
+import { bytesSource, type ObjectSource } from "#/operator/backup/store/object-store.ts";
+import { S3Store, type S3Options } from "#/operator/backup/store/s3/s3-store.ts";
+import { partBytesFor, UploadParts } from "#/operator/backup/store/upload-parts.ts";
+import { fakeS3, type FakeS3 } from "#/test/support/backup/fake-s3.ts";
 
 const MEBIBYTE = 1024 * 1024;
 

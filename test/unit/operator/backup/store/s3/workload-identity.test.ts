@@ -3,15 +3,15 @@ import { createServer } from "node:http";
 import { createServer as createSilentServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { openStore, type StoreFlags } from "../../../../../../operator/backup/store/open-store.ts";
-import { s3StoreError } from "../../../../../../operator/backup/store/s3/s3-error.ts";
-import { tokenCredentials } from "../../../../../../operator/backup/store/s3/token-credentials.ts";
-import { nodeDisk } from "../../../../../../server/storage/disk/node-disk.ts";
-import { TestCA } from "../../../../../support/tls/certificates.ts";
-import { fakeS3 } from "../../../../../support/backup/fake-s3.ts";
-import { fakeSts } from "../../../../../support/backup/fake-sts.ts";
-import { testJobDependencies } from "../../../../../support/backup/test-job-dependencies.ts";
-import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
+import { openStore, type StoreFlags } from "#/operator/backup/store/open-store.ts";
+import { s3StoreError } from "#/operator/backup/store/s3/s3-error.ts";
+import { tokenCredentials } from "#/operator/backup/store/s3/token-credentials.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { fakeS3 } from "#/test/support/backup/fake-s3.ts";
+import { fakeSts } from "#/test/support/backup/fake-sts.ts";
+import { testJobDependencies } from "#/test/support/backup/test-job-dependencies.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 afterEach(() => {
   vi.unstubAllEnvs();

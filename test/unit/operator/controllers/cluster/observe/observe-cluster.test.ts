@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { observedPods } from "../../../../../../operator/controllers/cluster/observe/observe-cluster.ts";
-import { ProgressTracker } from "../../../../../../operator/controllers/cluster/progress-tracker.ts";
-import { SinceTracker } from "../../../../../../operator/controllers/cluster/since-tracker.ts";
+import { observedPods } from "#/operator/controllers/cluster/observe/observe-cluster.ts";
+import { ProgressTracker } from "#/operator/controllers/cluster/progress-tracker.ts";
+import { SinceTracker } from "#/operator/controllers/cluster/since-tracker.ts";
 
 test.each([
   ["runs and does not respond", { running: {} }, "Unreachable", 1000],

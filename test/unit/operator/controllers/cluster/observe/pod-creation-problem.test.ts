@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { podCreationProblem } from "../../../../../../operator/controllers/cluster/observe/pod-creation-problem.ts";
-import { SinceTracker } from "../../../../../../operator/controllers/cluster/since-tracker.ts";
-import { KubeError } from "../../../../../../operator/kube/kube-error.ts";
+import { podCreationProblem } from "#/operator/controllers/cluster/observe/pod-creation-problem.ts";
+import { SinceTracker } from "#/operator/controllers/cluster/since-tracker.ts";
+import { KubeError } from "#/operator/kube/kube-error.ts";
 
 const STATEFUL_SET = {
   metadata: { name: "x", namespace: "a", uid: "s1", resourceVersion: "1" },

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { IdentityProber } from "../../../../../../operator/controllers/cluster/identity-prober.ts";
-import { systemClock } from "../../../../../../operator/kube/clock.ts";
-import { probePod } from "../../../../../../operator/controllers/cluster/observe/probe-members.ts";
-import { RpcError } from "../../../../../../server/lib/rpc/status.ts";
+import { IdentityProber } from "#/operator/controllers/cluster/identity-prober.ts";
+import { systemClock } from "#/operator/kube/clock.ts";
+import { probePod } from "#/operator/controllers/cluster/observe/probe-members.ts";
+import { RpcError } from "#/server/lib/rpc/status.ts";
 
 const task = { step: "ReceivingSnapshot", doneBytes: 1, totalBytes: 2 };
 const counted = { task, progress: 7, appliedIndex: 6 };

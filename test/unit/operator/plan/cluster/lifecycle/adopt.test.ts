@@ -1,15 +1,11 @@
 import { expect, test } from "vitest";
-import {
-  adopt as planAdoption,
-  adoptObjects,
-  finishAdoption,
-} from "../../../../../../operator/plan/cluster/lifecycle/adopt.ts";
-import type { Claim, Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
-import { modeOf } from "../../../../../../operator/plan/cluster/mode.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { PlanRunner } from "../../../../../simulation/operator/plan-runner.ts";
-import { adoptionWorld, slotAt } from "../../../../../simulation/operator/world.ts";
-import { permitted, NOW_MS, claim, observed, pod, unreachable, waiting } from "../../observed.ts";
+import { adopt as planAdoption, adoptObjects, finishAdoption } from "#/operator/plan/cluster/lifecycle/adopt.ts";
+import type { Claim, Observation, Pod } from "#/operator/plan/cluster/observation.ts";
+import { modeOf } from "#/operator/plan/cluster/mode.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { PlanRunner } from "#/test/simulation/operator/plan-runner.ts";
+import { adoptionWorld, slotAt } from "#/test/simulation/operator/world.ts";
+import { permitted, NOW_MS, claim, observed, pod, unreachable, waiting } from "#/test/unit/operator/plan/observed.ts";
 
 const retainedClaim = (ordinal: number): Claim => claim(ordinal, { isOwned: false, formerUid: "former" });
 

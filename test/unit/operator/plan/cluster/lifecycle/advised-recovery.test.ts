@@ -1,12 +1,9 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import {
-  recoveryPossible,
-  withSurvivors,
-} from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, observed, pod, running, waiting } from "../../observed.ts";
+import { recoveryPossible, withSurvivors } from "#/operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { claim, observed, pod, running, waiting } from "#/test/unit/operator/plan/observed.ts";
 import { partner } from "../partner/sites.ts";
 
 const member = fc.record({

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { planDeletion } from "../../../../../../operator/plan/cluster/lifecycle/deletion.ts";
-import { claim, NOW_MS, observed, pod } from "../../observed.ts";
+import { planDeletion } from "#/operator/plan/cluster/lifecycle/deletion.ts";
+import { claim, NOW_MS, observed, pod } from "#/test/unit/operator/plan/observed.ts";
 
 const RELEASE = { kind: "RemoveFinalizer" };
 const ORPHAN = { pods: [pod(0, { isOrphan: true })] };

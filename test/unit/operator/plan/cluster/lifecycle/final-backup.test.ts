@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { DeletionBackup, Observation } from "../../../../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, NOW_MS, observed, pod, replacing } from "../../observed.ts";
+import type { DeletionBackup, Observation } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { claim, NOW_MS, observed, pod, replacing } from "#/test/unit/operator/plan/observed.ts";
 
 const MINUTE_MS = 60_000;
 

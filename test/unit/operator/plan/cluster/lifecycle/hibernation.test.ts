@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { planHibernation, standbyWarning } from "../../../../../../operator/plan/cluster/lifecycle/hibernation.ts";
-import { claim, observed, pod, running, unreachable } from "../../observed.ts";
+import { planHibernation, standbyWarning } from "#/operator/plan/cluster/lifecycle/hibernation.ts";
+import { claim, observed, pod, running, unreachable } from "#/test/unit/operator/plan/observed.ts";
 import { partner } from "../partner/sites.ts";
 
 const decide = (overrides) => planHibernation(observed(3, { cluster: { desired: 0 }, ...overrides }));

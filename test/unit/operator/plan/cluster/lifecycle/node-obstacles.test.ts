@@ -3,10 +3,18 @@ import {
   canRestartOnNode,
   obstaclesAfterStop,
   obstaclesBeforeStop,
-} from "../../../../../../operator/plan/cluster/lifecycle/node-obstacles.ts";
-import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { NOW_MS, claim, observed, pod, unreachable, replacing, restoreRequested } from "../../observed.ts";
+} from "#/operator/plan/cluster/lifecycle/node-obstacles.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import {
+  NOW_MS,
+  claim,
+  observed,
+  pod,
+  unreachable,
+  replacing,
+  restoreRequested,
+} from "#/test/unit/operator/plan/observed.ts";
 
 const node = (state, isCordoned = false) => ({ name: "n", state, isCordoned });
 const LONG_AGO = { sinceMs: NOW_MS - 200_000, unresponsiveSinceMs: NOW_MS - 200_000 };

@@ -1,13 +1,18 @@
 import { expect, test } from "vitest";
-import type { Decision } from "../../../../../../operator/plan/cluster/decision.ts";
-import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
-import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import { memberTable } from "#/operator/plan/cluster/status/member-table.ts";
+import type { Pod } from "#/operator/plan/cluster/observation.ts";
+import { quorumLostAt, recoveryPossible, withSurvivors } from "#/operator/plan/cluster/lifecycle/recovery-possible.ts";
 import {
-  quorumLostAt,
-  recoveryPossible,
-  withSurvivors,
-} from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { NOW_MS, claim, observed, pod, running, unreachable, waiting, replacing } from "../../observed.ts";
+  NOW_MS,
+  claim,
+  observed,
+  pod,
+  running,
+  unreachable,
+  waiting,
+  replacing,
+} from "#/test/unit/operator/plan/observed.ts";
 import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE } from "../partner/sites.ts";
 
 const QUORUM_LOST: Decision = { step: { kind: "Wait", retryMs: 1000 }, reason: "QuorumLost", message: "no quorum" };

@@ -1,9 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  canRestartWithoutDataLoss,
-  restartOutdated,
-} from "../../../../../../operator/plan/cluster/lifecycle/restart-outdated.ts";
-import { claim, observed, pod, running, unreachable, waiting } from "../../observed.ts";
+import { canRestartWithoutDataLoss, restartOutdated } from "#/operator/plan/cluster/lifecycle/restart-outdated.ts";
+import { claim, observed, pod, running, unreachable, waiting } from "#/test/unit/operator/plan/observed.ts";
 
 test.each([
   ["restarts ahead of the rollout if its member is unhealthy", false, "DeletePod"],

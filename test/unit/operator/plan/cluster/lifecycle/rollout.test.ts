@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { observedPod, type StoredPod } from "../../../../../../operator/controllers/cluster/cluster-objects.ts";
-import type { Pod } from "../../../../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { timestamp } from "../../../../../../operator/types/condition.ts";
-import type { MemberStatus } from "../../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
-import { NOW_MS, observed, pod } from "../../observed.ts";
+import { observedPod, type StoredPod } from "#/operator/controllers/cluster/cluster-objects.ts";
+import type { Pod } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { timestamp } from "#/operator/types/condition.ts";
+import type { MemberStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { NOW_MS, observed, pod } from "#/test/unit/operator/plan/observed.ts";
 
 const minutesAgo = (minutes: number): number => NOW_MS - minutes * 60_000;
 const UNREACHABLE = { kind: "Unreachable" } as const;

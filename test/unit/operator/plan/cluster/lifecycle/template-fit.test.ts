@@ -1,10 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  awaitTemplateFit,
-  budgetedBytes,
-  isTemplateHeld,
-} from "../../../../../../operator/plan/cluster/lifecycle/template-fit.ts";
-import { claim, observed, pod, running } from "../../observed.ts";
+import { awaitTemplateFit, budgetedBytes, isTemplateHeld } from "#/operator/plan/cluster/lifecycle/template-fit.ts";
+import { claim, observed, pod, running } from "#/test/unit/operator/plan/observed.ts";
 
 test.each([
   ["512Mi", undefined, 512],

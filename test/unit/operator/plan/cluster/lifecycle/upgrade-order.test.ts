@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { nextClusterToUpgrade } from "../../../../../../operator/plan/cluster/lifecycle/upgrade-order.ts";
-import type { FleetCluster } from "../../../../../../operator/plan/cluster/lifecycle/upgrade.ts";
+import { nextClusterToUpgrade } from "#/operator/plan/cluster/lifecycle/upgrade-order.ts";
+import type { FleetCluster } from "#/operator/plan/cluster/lifecycle/upgrade.ts";
 
 const OLD = { upToDate: false, ready: true };
 const NEW = { upToDate: true, ready: true };

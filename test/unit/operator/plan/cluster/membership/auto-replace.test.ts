@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { autoReplace } from "../../../../../../operator/plan/cluster/membership/auto-replace.ts";
-import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
-import type { ObservedNode } from "../../../../../../operator/plan/cluster/observed-node.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { timestamp } from "../../../../../../operator/types/condition.ts";
-import { claim, NOW_MS, observed, pod, unreachable, voter } from "../../observed.ts";
+import { autoReplace } from "#/operator/plan/cluster/membership/auto-replace.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
+import type { ObservedNode } from "#/operator/plan/cluster/observed-node.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { timestamp } from "#/operator/types/condition.ts";
+import { claim, NOW_MS, observed, pod, unreachable, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const GONE_FOR_MS = 600_000;
 const GONE: ObservedNode = { name: "n", state: "Gone" };

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { disarmFormerAlarm } from "../../../../../../operator/plan/cluster/membership/corrupt-alarms.ts";
-import { wait } from "../../../../../../operator/plan/cluster/make-decision.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { observed, pod, running, voter, replacing } from "../../observed.ts";
+import { disarmFormerAlarm } from "#/operator/plan/cluster/membership/corrupt-alarms.ts";
+import { wait } from "#/operator/plan/cluster/make-decision.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { observed, pod, running, voter, replacing } from "#/test/unit/operator/plan/observed.ts";
 
 /** A cluster whose only member has the ID 10, and fails its health check with this error. */
 function alarmed(error, overrides = {}) {

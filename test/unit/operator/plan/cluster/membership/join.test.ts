@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { join } from "../../../../../../operator/plan/cluster/membership/join.ts";
-import { NOW_MS, observed, pod, unreachable, voter, waiting } from "../../observed.ts";
+import { join } from "#/operator/plan/cluster/membership/join.ts";
+import { NOW_MS, observed, pod, unreachable, voter, waiting } from "#/test/unit/operator/plan/observed.ts";
 
 const LIMIT_MS = 300_000;
 const operationOf = (type, ageMs = 0, fields = {}) => ({

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { planLearner } from "../../../../../../operator/plan/cluster/membership/learner.ts";
-import { learnerAt, NOW_MS, observed, pod, voter, waiting } from "../../observed.ts";
+import { planLearner } from "#/operator/plan/cluster/membership/learner.ts";
+import { learnerAt, NOW_MS, observed, pod, voter, waiting } from "#/test/unit/operator/plan/observed.ts";
 
 const EMPTY = waiting(1, "Empty");
 const damagedAs = (memberId) =>

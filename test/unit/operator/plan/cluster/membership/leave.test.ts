@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { leave } from "../../../../../../operator/plan/cluster/membership/leave.ts";
-import { NOW_MS, observed, pod, running, unreachable } from "../../observed.ts";
+import { leave } from "#/operator/plan/cluster/membership/leave.ts";
+import { NOW_MS, observed, pod, running, unreachable } from "#/test/unit/operator/plan/observed.ts";
 
 /**
  * Returns the decision for a cluster with one member for each letter: `d` is damaged, `i` is intact, and `-` does not

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { leadFromIntact, moveLeader } from "../../../../../../operator/plan/cluster/membership/move-leader.ts";
-import { NOW_MS, observed, pod, running } from "../../observed.ts";
+import { leadFromIntact, moveLeader } from "#/operator/plan/cluster/membership/move-leader.ts";
+import { NOW_MS, observed, pod, running } from "#/test/unit/operator/plan/observed.ts";
 import { partner } from "../partner/sites.ts";
 
 const operation = { type: "Rollout", phase: "DeletePod", target: "x-0", startedMs: NOW_MS, attempt: 1 };

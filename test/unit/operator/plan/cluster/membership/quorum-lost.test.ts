@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, NOW_MS, observed, pod, unreachable } from "../../observed.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { claim, NOW_MS, observed, pod, unreachable } from "#/test/unit/operator/plan/observed.ts";
 
 const ROLLOUT = { type: "Rollout", phase: "DeletePod", target: "x-0", podUid: "old", startedMs: NOW_MS, attempt: 1 };
 const STARTING = { process: { kind: "Starting" } };

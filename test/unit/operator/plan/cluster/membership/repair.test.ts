@@ -1,6 +1,15 @@
 import { expect, test } from "vitest";
-import { removeLostVoter, repair } from "../../../../../../operator/plan/cluster/membership/repair.ts";
-import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+import { removeLostVoter, repair } from "#/operator/plan/cluster/membership/repair.ts";
+import {
+  claim,
+  NOW_MS,
+  observed,
+  pod,
+  running,
+  unreachable,
+  voter,
+  waiting,
+} from "#/test/unit/operator/plan/observed.ts";
 
 const REMOVAL = { type: "Renew", phase: "RemoveMember", target: "x-2", memberId: "m2", startedMs: NOW_MS, attempt: 1 };
 const withSuccessor = { members: [voter(0), voter(1), voter(2, "m9")] };

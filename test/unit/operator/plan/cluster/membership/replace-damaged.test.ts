@@ -1,15 +1,21 @@
 import { expect, test } from "vitest";
+import { nextToReplace, replacementObstacle } from "#/operator/plan/cluster/membership/replace-damaged.ts";
+import { memberDamage } from "#/operator/plan/cluster/member-damage.ts";
+import type { Observation, Pod } from "#/operator/plan/cluster/observation.ts";
+import { damageCondition } from "#/operator/plan/cluster/status/damage-condition.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import type { Verification } from "#/operator/types/cluster/fault-report.ts";
+import { timestamp } from "#/operator/types/condition.ts";
 import {
-  nextToReplace,
-  replacementObstacle,
-} from "../../../../../../operator/plan/cluster/membership/replace-damaged.ts";
-import { memberDamage } from "../../../../../../operator/plan/cluster/member-damage.ts";
-import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
-import { damageCondition } from "../../../../../../operator/plan/cluster/status/damage-condition.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import type { Verification } from "../../../../../../operator/types/cluster/fault-report.ts";
-import { timestamp } from "../../../../../../operator/types/condition.ts";
-import { claim, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+  claim,
+  NOW_MS,
+  observed,
+  pod,
+  running,
+  unreachable,
+  voter,
+  waiting,
+} from "#/test/unit/operator/plan/observed.ts";
 
 const HOUR_MS = 3_600_000;
 const FINDINGS = [{ file: "1.val", reason: "corrupt", key: "k", revision: 2 }];

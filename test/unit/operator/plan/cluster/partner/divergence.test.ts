@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { divergedPods, standbyVolume } from "../../../../../../operator/plan/cluster/partner/divergence.ts";
-import { running, voter } from "../../observed.ts";
+import { divergedPods, standbyVolume } from "#/operator/plan/cluster/partner/divergence.ts";
+import { running, voter } from "#/test/unit/operator/plan/observed.ts";
 import { SITE } from "./sites.ts";
 
 const TOLD = { kind: "Waiting", volume: "Owned", memberId: "m0" };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { fenceMessage } from "../../../../../../operator/plan/cluster/partner/fence.ts";
+import { fenceMessage } from "#/operator/plan/cluster/partner/fence.ts";
 import { stoppedPrimary } from "./sites.ts";
 
 const pausedSite = (overrides) => stoppedPrimary({}, undefined, { cluster: { paused: true }, ...overrides });

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { divergedPods } from "../../../../../../operator/plan/cluster/partner/divergence.ts";
-import { followPartner } from "../../../../../../operator/plan/cluster/partner/follow-partner.ts";
-import { partnerConditions } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { memberCommonName } from "../../../../../../operator/resources/tls/cluster-certificates.ts";
-import { claim, observed, pod, running, voter, waiting } from "../../observed.ts";
+import { divergedPods } from "#/operator/plan/cluster/partner/divergence.ts";
+import { followPartner } from "#/operator/plan/cluster/partner/follow-partner.ts";
+import { partnerConditions } from "#/operator/plan/cluster/partner/partner-status.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { memberCommonName } from "#/operator/resources/tls/cluster-certificates.ts";
+import { claim, observed, pod, running, voter, waiting } from "#/test/unit/operator/plan/observed.ts";
 import { OTHER_PRIMARY, partner, partnerPod, SITE } from "./sites.ts";
 
 const STANDBY_SITE = { ...SITE, role: "Standby", peerNames: [memberCommonName("y")] };

@@ -4,8 +4,8 @@ import {
   isDeleting,
   leaveBeforeDeletion,
   reportHeldDeletion,
-} from "../../../../../../operator/plan/cluster/partner/leave-partner.ts";
-import { NOW_MS, observed } from "../../observed.ts";
+} from "#/operator/plan/cluster/partner/leave-partner.ts";
+import { NOW_MS, observed } from "#/test/unit/operator/plan/observed.ts";
 import { partner, partnerPod } from "./sites.ts";
 
 const STANDBY = [partnerPod(0), partnerPod(1, undefined, "y1")];

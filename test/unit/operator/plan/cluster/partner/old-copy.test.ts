@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { keepOldCopy } from "../../../../../../operator/plan/cluster/partner/old-copy.ts";
-import { claim, NOW_MS, observed, pod, running, voter } from "../../observed.ts";
+import { keepOldCopy } from "#/operator/plan/cluster/partner/old-copy.ts";
+import { claim, NOW_MS, observed, pod, running, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const operation = { type: "ScaleUp", phase: "Promote", target: "x-2" };
 const pass = (state, fields = {}) => ({ verification: { request: `c1/${NOW_MS}`, state, ...fields } });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, observed, pod, running, unreachable, withVerdict } from "../../observed.ts";
+import type { Observation, Pod } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { claim, observed, pod, running, unreachable, withVerdict } from "#/test/unit/operator/plan/observed.ts";
 import { OTHER_PRIMARY, partner } from "./sites.ts";
 
 const HELD = { replicas: 3, templateObserved: true, holdsUntilJump: true };

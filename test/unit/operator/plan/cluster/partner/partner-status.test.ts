@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { partnerConditions, partnerStatus } from "../../../../../../operator/plan/cluster/partner/partner-status.ts";
-import { timestamp } from "../../../../../../operator/types/condition.ts";
-import { claim, NOW_MS, observed, unreachable } from "../../observed.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { partnerConditions, partnerStatus } from "#/operator/plan/cluster/partner/partner-status.ts";
+import { timestamp } from "#/operator/types/condition.ts";
+import { claim, NOW_MS, observed, unreachable } from "#/test/unit/operator/plan/observed.ts";
 import { cutOff, failingOver, partner, partnerPod, STANDBY_SITE } from "./sites.ts";
 
 /** Returns a primary at revision 7, whose standby has these members. */

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { failoverFinding } from "../../../../../../operator/plan/cluster/partner/failover-possible.ts";
-import { prepareSeed, promotableCopies } from "../../../../../../operator/plan/cluster/partner/promote-volume.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
+import { recoveryPossible } from "#/operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { failoverFinding } from "#/operator/plan/cluster/partner/failover-possible.ts";
+import { prepareSeed, promotableCopies } from "#/operator/plan/cluster/partner/promote-volume.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import {
   promoting,
   withVerdict,
@@ -16,7 +16,7 @@ import {
   voter,
   waiting,
   replacing,
-} from "../../observed.ts";
+} from "#/test/unit/operator/plan/observed.ts";
 import { cutOff, failingOver, LOST_AT, partner } from "./sites.ts";
 
 const PROMOTED = { partnerRole: "Primary" };

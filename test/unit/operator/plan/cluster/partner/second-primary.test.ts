@@ -1,10 +1,18 @@
 import { describe, expect, test } from "vitest";
-import { quorumLostAt } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { partnerPrimary } from "../../../../../../operator/plan/cluster/partner/observed-partner.ts";
-import { unlessSecondPrimary } from "../../../../../../operator/plan/cluster/partner/second-primary.ts";
-import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, observed, pod, running, unreachable, replacing, restoreRequested } from "../../observed.ts";
+import { quorumLostAt } from "#/operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { partnerPrimary } from "#/operator/plan/cluster/partner/observed-partner.ts";
+import { unlessSecondPrimary } from "#/operator/plan/cluster/partner/second-primary.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import {
+  claim,
+  observed,
+  pod,
+  running,
+  unreachable,
+  replacing,
+  restoreRequested,
+} from "#/test/unit/operator/plan/observed.ts";
 import { cutOff, failingOver, LOST_AT, OTHER_PRIMARY, partner, partnerPod, SITE, stoppedPrimary } from "./sites.ts";
 
 const FOLLOWED = { partnerRole: "Standby" };

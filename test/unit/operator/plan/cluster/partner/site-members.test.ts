@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { isHistoryUnknown } from "../../../../../../operator/plan/cluster/partner/site-members.ts";
-import { observed } from "../../observed.ts";
+import { isHistoryUnknown } from "#/operator/plan/cluster/partner/site-members.ts";
+import { observed } from "#/test/unit/operator/plan/observed.ts";
 import { partner, partnerPod, STANDBY_SITE } from "./sites.ts";
 
 const standbyWith = (member) => partner("Primary", [partnerPod(0, { site: STANDBY_SITE, ...member })]);

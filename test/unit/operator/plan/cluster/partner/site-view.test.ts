@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { siteView } from "../../../../../../operator/plan/cluster/partner/site-view.ts";
-import { peerUrl } from "../../../../../../operator/types/names.ts";
-import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
-import { learnerAt, pod, running, unreachable, voter } from "../../observed.ts";
+import { siteView } from "#/operator/plan/cluster/partner/site-view.ts";
+import { peerUrl } from "#/operator/types/names.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { learnerAt, pod, running, unreachable, voter } from "#/test/unit/operator/plan/observed.ts";
 import { SITE } from "./sites.ts";
 
 const PARTNER = { name: "y", namespace: "far" };

@@ -1,4 +1,4 @@
-import { NOW_MS, claim, observed, pod, running } from "../../observed.ts";
+import { NOW_MS, claim, observed, pod, running } from "#/test/unit/operator/plan/observed.ts";
 
 export const SITE = { role: "Primary", switchovers: 0, peerNames: [], autoCompaction: "", members: [], removed: [] };
 export const STANDBY_SITE = { ...SITE, role: "Standby" };

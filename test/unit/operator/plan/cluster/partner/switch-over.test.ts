@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { switchOver } from "../../../../../../operator/plan/cluster/partner/switch-over.ts";
-import { observed, pod, running } from "../../observed.ts";
+import { switchOver } from "#/operator/plan/cluster/partner/switch-over.ts";
+import { observed, pod, running } from "#/test/unit/operator/plan/observed.ts";
 import { partner, partnerPod, SITE } from "./sites.ts";
 
 /** Plans the first switchover of a standby. `own` and `primary` change the reports of each site's member. */

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
-import type { Observation, Pod } from "../../../../../../operator/plan/cluster/observation.ts";
-import { recoveryPossible } from "../../../../../../operator/plan/cluster/lifecycle/recovery-possible.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
+import { memberTable } from "#/operator/plan/cluster/status/member-table.ts";
+import type { Observation, Pod } from "#/operator/plan/cluster/observation.ts";
+import { recoveryPossible } from "#/operator/plan/cluster/lifecycle/recovery-possible.ts";
+import { plan } from "#/operator/plan/plan.ts";
 import {
   withVerdict,
   NOW_MS,
@@ -13,8 +13,8 @@ import {
   waiting,
   restoreRequested,
   snapshot,
-} from "../../observed.ts";
-import type { Recovery } from "../../../../../../operator/plan/cluster/seeding/replacement.ts";
+} from "#/test/unit/operator/plan/observed.ts";
+import type { Recovery } from "#/operator/plan/cluster/seeding/replacement.ts";
 
 const BACKUP = snapshot(2, { name: "b", fromVolume: false, message: "no room" });
 const lastEntry = { index: 10, term: 2 };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { seedingOf } from "../../../../../../operator/plan/cluster/seeding/phases.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { seedingOf } from "#/operator/plan/cluster/seeding/phases.ts";
 import {
   permitted,
   promoting,
@@ -15,7 +15,7 @@ import {
   replacing,
   restoreRequested,
   snapshot,
-} from "../../observed.ts";
+} from "#/test/unit/operator/plan/observed.ts";
 import { partner } from "../partner/sites.ts";
 
 const STOPPED = { replicas: 0, templateObserved: true };

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { rows, claim, observed, pod, replacing, snapshot, voter } from "../../observed.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { rows, claim, observed, pod, replacing, snapshot, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const VOLUMES = [0, 1, 2];
 const UNREAD = rows("Unknown", "Unknown", "Unknown");

@@ -1,9 +1,18 @@
 import { describe, expect, test } from "vitest";
-import type { JobOutcome } from "../../../../../../operator/plan/backup/job-outcome.ts";
-import type { Observation } from "../../../../../../operator/plan/cluster/observation.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import type { JobResult } from "../../../../../../operator/types/jobs/job-result.ts";
-import { permitted, claim, NOW_MS, observed, pod, unreachable, waiting, replacing } from "../../observed.ts";
+import type { JobOutcome } from "#/operator/plan/backup/job-outcome.ts";
+import type { Observation } from "#/operator/plan/cluster/observation.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import type { JobResult } from "#/operator/types/jobs/job-result.ts";
+import {
+  permitted,
+  claim,
+  NOW_MS,
+  observed,
+  pod,
+  unreachable,
+  waiting,
+  replacing,
+} from "#/test/unit/operator/plan/observed.ts";
 
 /**
  * Returns a new three-member cluster that bootstraps from a backup and has no pods or claims yet. A Job restores the

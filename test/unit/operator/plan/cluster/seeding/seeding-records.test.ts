@@ -1,9 +1,5 @@
 import { expect, test } from "vitest";
-import {
-  begunStatus,
-  committedStatus,
-  rolledBackStatus,
-} from "../../../../../../operator/plan/cluster/seeding/seeding-records.ts";
+import { begunStatus, committedStatus, rolledBackStatus } from "#/operator/plan/cluster/seeding/seeding-records.ts";
 
 /** Cluster b came from a failover of cluster a. */
 const SERVING = {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { permitted, observed, pod, unreachable, waiting } from "../../observed.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { permitted, observed, pod, unreachable, waiting } from "#/test/unit/operator/plan/observed.ts";
 
 const PERMITTED = { podUid: "p0", started: false };
 const decide = (pods, seed, overrides = {}) =>

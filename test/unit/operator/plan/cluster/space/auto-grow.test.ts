@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { autoGrowSize, growthNote } from "../../../../../../operator/plan/cluster/space/auto-grow.ts";
-import { claim } from "../../observed.ts";
+import { autoGrowSize, growthNote } from "#/operator/plan/cluster/space/auto-grow.ts";
+import { claim } from "#/test/unit/operator/plan/observed.ts";
 import { filled, GIB } from "./sized.ts";
 
 const autoGrowLimit = "10Gi";

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { freeSpace } from "../../../../../../operator/plan/cluster/space/free-space.ts";
-import { observed, pod, running } from "../../observed.ts";
+import { freeSpace } from "#/operator/plan/cluster/space/free-space.ts";
+import { observed, pod, running } from "#/test/unit/operator/plan/observed.ts";
 import { partner } from "../partner/sites.ts";
 
 const IDLE = { step: { kind: "None" }, reason: "AsWanted", message: "all healthy" };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { noSpaceText } from "../../../../../../operator/plan/cluster/space/no-space-text.ts";
+import { noSpaceText } from "#/operator/plan/cluster/space/no-space-text.ts";
 import { filled } from "./sized.ts";
 
 test.each([

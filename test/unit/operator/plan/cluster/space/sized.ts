@@ -1,4 +1,4 @@
-import { claim, observed, pod, running } from "../../observed.ts";
+import { claim, observed, pod, running } from "#/test/unit/operator/plan/observed.ts";
 
 export const GIB = 2 ** 30;
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { spaceCondition } from "../../../../../../operator/plan/cluster/space/space-condition.ts";
+import { spaceCondition } from "#/operator/plan/cluster/space/space-condition.ts";
 import { filled } from "./sized.ts";
 
 test.each([

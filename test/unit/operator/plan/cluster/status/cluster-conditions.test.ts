@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { clusterConditions } from "../../../../../../operator/plan/cluster/status/cluster-conditions.ts";
-import { learnerAt, observed, pod, running, unreachable, voter } from "../../observed.ts";
+import { clusterConditions } from "#/operator/plan/cluster/status/cluster-conditions.ts";
+import { learnerAt, observed, pod, running, unreachable, voter } from "#/test/unit/operator/plan/observed.ts";
 import { cutOff, partner } from "../partner/sites.ts";
 
 function conditionOf(type, overrides, { kind = "Wait", reason = "AsWanted" } = {}) {

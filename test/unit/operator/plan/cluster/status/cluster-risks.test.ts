@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { clusterRisks } from "../../../../../../operator/plan/cluster/status/cluster-risks.ts";
-import { effectiveSettings } from "../../../../../../operator/types/cluster/effective-settings.ts";
-import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
+import { clusterRisks } from "#/operator/plan/cluster/status/cluster-risks.ts";
+import { effectiveSettings } from "#/operator/types/cluster/effective-settings.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const SCHEDULE = { retention: {}, archive: {}, rehearsal: {}, store: { s3: {}, encryption: {} } };
 const RESOURCES = { requests: { cpu: "1", memory: "1Gi" }, limits: { memory: "1Gi" } };

@@ -1,12 +1,12 @@
 import { describe, expect, test } from "vitest";
-import { backupReadiness } from "../../../../../../operator/plan/backup/backup-readiness.ts";
-import { clusterEvents } from "../../../../../../operator/plan/cluster/status/cluster-events.ts";
-import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cluster-status.ts";
-import type { Decision } from "../../../../../../operator/plan/cluster/decision.ts";
-import type { Member, Observation, Pod, Process } from "../../../../../../operator/plan/cluster/observation.ts";
-import { findCondition } from "../../../../../../operator/types/condition.ts";
-import type { EtcdClusterStatus } from "../../../../../../operator/types/cluster/etcd-cluster-status.ts";
-import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
+import { backupReadiness } from "#/operator/plan/backup/backup-readiness.ts";
+import { clusterEvents } from "#/operator/plan/cluster/status/cluster-events.ts";
+import { clusterStatus } from "#/operator/plan/cluster/status/cluster-status.ts";
+import type { Decision } from "#/operator/plan/cluster/decision.ts";
+import type { Member, Observation, Pod, Process } from "#/operator/plan/cluster/observation.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import type { EtcdClusterStatus } from "#/operator/types/cluster/etcd-cluster-status.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
 
 const NOW_MS = Date.parse("2026-01-02T03:04:05Z");
 const CLUSTER_ID = "cafe";

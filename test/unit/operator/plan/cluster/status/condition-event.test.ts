@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { conditionEvent } from "../../../../../../operator/plan/cluster/status/condition-event.ts";
+import { conditionEvent } from "#/operator/plan/cluster/status/condition-event.ts";
 
 const READY = { type: "Ready", status: "False", reason: "ScalingUp", message: "before" };
 

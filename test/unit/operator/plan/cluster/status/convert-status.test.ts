@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { convertStatus } from "../../../../../../operator/plan/cluster/status/convert-status.ts";
-import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
-import { claim, rows } from "../../observed.ts";
+import { convertStatus } from "#/operator/plan/cluster/status/convert-status.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { claim, rows } from "#/test/unit/operator/plan/observed.ts";
 
 const startedAt = "2026-01-01T00:00:00Z";
 const SEED = { podUid: "p0", grantedAt: startedAt, started: false };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { failingPods } from "../../../../../../operator/plan/cluster/status/failing-pods.ts";
-import { claim, NOW_MS, observed, pod, unreachable } from "../../observed.ts";
+import { failingPods } from "#/operator/plan/cluster/status/failing-pods.ts";
+import { claim, NOW_MS, observed, pod, unreachable } from "#/test/unit/operator/plan/observed.ts";
 
 const CRASHED = { hasCrashed: true };
 const DEAD_NODE = { node: { name: "n", state: "Unreachable" } };

@@ -1,8 +1,18 @@
 import { expect, test } from "vitest";
-import { memberTable, withPreviousStats } from "../../../../../../operator/plan/cluster/status/member-table.ts";
-import { timestamp } from "../../../../../../operator/types/condition.ts";
-import { text } from "../../../../../../operator/types/schema/status-fields.ts";
-import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter, waiting } from "../../observed.ts";
+import { memberTable, withPreviousStats } from "#/operator/plan/cluster/status/member-table.ts";
+import { timestamp } from "#/operator/types/condition.ts";
+import { text } from "#/operator/types/schema/status-fields.ts";
+import {
+  claim,
+  learnerAt,
+  NOW_MS,
+  observed,
+  pod,
+  running,
+  unreachable,
+  voter,
+  waiting,
+} from "#/test/unit/operator/plan/observed.ts";
 
 const [EARLIER, NOW] = ["2026-01-01T00:00:00Z", timestamp(NOW_MS)];
 const STATS = { dbSizeBytes: 1, dbSizeInUseBytes: 2, volumeFreeBytes: 3, revision: 4, raftIndex: 5 };

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { placementCondition } from "../../../../../../operator/plan/cluster/status/placement-condition.ts";
-import { learnerAt, observed, pod, voter } from "../../observed.ts";
+import { placementCondition } from "#/operator/plan/cluster/status/placement-condition.ts";
+import { learnerAt, observed, pod, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const nodeAt = (name) => (name === "?" ? { name, state: "Unknown" } : { name, state: "Ready", zone: name[0] });
 

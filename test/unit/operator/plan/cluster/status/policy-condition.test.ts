@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { policyCondition } from "../../../../../../operator/plan/cluster/status/policy-condition.ts";
-import { policyConfigName } from "../../../../../../operator/types/names.ts";
-import { NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
+import { policyCondition } from "#/operator/plan/cluster/status/policy-condition.ts";
+import { policyConfigName } from "#/operator/types/names.ts";
+import { NOW_MS, observed, pod, running, unreachable, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const POLICY = {
   isRequested: true,

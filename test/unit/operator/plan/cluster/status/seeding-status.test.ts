@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { seedingStatus } from "../../../../../../operator/plan/cluster/status/seeding-status.ts";
+import { seedingStatus } from "#/operator/plan/cluster/status/seeding-status.ts";
 import {
   claim,
   NOW_MS,
@@ -12,7 +12,7 @@ import {
   unreachable,
   voter,
   waiting,
-} from "../../observed.ts";
+} from "#/test/unit/operator/plan/observed.ts";
 
 const STOPPED = {
   members: undefined,

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { backupReadiness } from "../../../../../../operator/plan/backup/backup-readiness.ts";
-import { clusterEvents } from "../../../../../../operator/plan/cluster/status/cluster-events.ts";
-import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cluster-status.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { findCondition } from "../../../../../../operator/types/condition.ts";
-import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
-import { replacing, observed, pod, running, unreachable, voter } from "../../observed.ts";
+import { backupReadiness } from "#/operator/plan/backup/backup-readiness.ts";
+import { clusterEvents } from "#/operator/plan/cluster/status/cluster-events.ts";
+import { clusterStatus } from "#/operator/plan/cluster/status/cluster-status.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { findCondition } from "#/operator/types/condition.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { replacing, observed, pod, running, unreachable, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const CLUSTER = etcdCluster();
 const OPTIONS = { shouldRefreshStats: true, backups: backupReadiness({ clusterUid: "u", backups: [], schedules: [] }) };

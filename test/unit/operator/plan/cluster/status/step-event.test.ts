@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { stepEvent, stepNote } from "../../../../../../operator/plan/cluster/status/step-event.ts";
+import { stepEvent, stepNote } from "#/operator/plan/cluster/status/step-event.ts";
 
 const message = "the decision's message";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { awaitExpansion } from "../../../../../../operator/plan/cluster/storage/await-expansion.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, NOW_MS, observed } from "../../observed.ts";
+import { awaitExpansion } from "#/operator/plan/cluster/storage/await-expansion.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { claim, NOW_MS, observed } from "#/test/unit/operator/plan/observed.ts";
 
 const LONG_AGO_MS = NOW_MS - 300_000;
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, observed, unreachable, waiting } from "../../observed.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { claim, observed, unreachable, waiting } from "#/test/unit/operator/plan/observed.ts";
 
 const PENDING = { unbound: { phase: "Pending" }, isSuperseded: true } as const;
 const STATEFUL_SET = { replicas: 2, templateObserved: true };

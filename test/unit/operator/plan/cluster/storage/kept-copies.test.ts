@@ -4,8 +4,8 @@ import {
   memberPods,
   memberReplicas,
   ordinalLimit,
-} from "../../../../../../operator/plan/cluster/storage/kept-copies.ts";
-import { promoting, claim, observed, voter } from "../../observed.ts";
+} from "#/operator/plan/cluster/storage/kept-copies.ts";
+import { promoting, claim, observed, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const OLD = { recorded: { oldCopyUid: "c1" } };
 const ordinals = (items) => items.map(({ ordinal }) => ordinal);

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { discardSuperseded, renewVolumes } from "../../../../../../operator/plan/cluster/storage/renew-volumes.ts";
-import { claim, NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
+import { discardSuperseded, renewVolumes } from "#/operator/plan/cluster/storage/renew-volumes.ts";
+import { claim, NOW_MS, observed, pod, running, unreachable, voter } from "#/test/unit/operator/plan/observed.ts";
 
 const GIB = 2 ** 30;
 const STATEFUL_SET = { replicas: 3, templateObserved: true };

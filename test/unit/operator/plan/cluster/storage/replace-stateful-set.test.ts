@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { adoptPods, replaceStatefulSet } from "../../../../../../operator/plan/cluster/storage/replace-stateful-set.ts";
-import { NOW_MS, observed, pod, running } from "../../observed.ts";
+import { adoptPods, replaceStatefulSet } from "#/operator/plan/cluster/storage/replace-stateful-set.ts";
+import { NOW_MS, observed, pod, running } from "#/test/unit/operator/plan/observed.ts";
 
 const OUTDATED = { replicas: 1, templateObserved: true, hasOutdatedClaimTemplate: true };
 const FULL = [pod(0, { process: running(0, { dbSizeQuota: 8192 }) })];

@@ -1,14 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { shrink } from "../../../../../../operator/plan/cluster/membership/replicas.ts";
-import { backupReadiness } from "../../../../../../operator/plan/backup/backup-readiness.ts";
-import { clusterStatus } from "../../../../../../operator/plan/cluster/status/cluster-status.ts";
-import { etcdCluster } from "../../../../../support/operator/operator-objects.ts";
-import { majoritySurvives } from "../../../../../../operator/plan/cluster/lifecycle/survivors.ts";
-import { memberTable } from "../../../../../../operator/plan/cluster/status/member-table.ts";
-import { markClaimsFirst } from "../../../../../../operator/plan/cluster/storage/claim-marks.ts";
-import { unknownMemberId, unlessLastCopy } from "../../../../../../operator/plan/cluster/storage/volume-deletion.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { ordinalsForMembers } from "../../../../../../operator/types/cluster/ordinal-limit.ts";
+import { shrink } from "#/operator/plan/cluster/membership/replicas.ts";
+import { backupReadiness } from "#/operator/plan/backup/backup-readiness.ts";
+import { clusterStatus } from "#/operator/plan/cluster/status/cluster-status.ts";
+import { etcdCluster } from "#/test/support/operator/operator-objects.ts";
+import { majoritySurvives } from "#/operator/plan/cluster/lifecycle/survivors.ts";
+import { memberTable } from "#/operator/plan/cluster/status/member-table.ts";
+import { markClaimsFirst } from "#/operator/plan/cluster/storage/claim-marks.ts";
+import { unknownMemberId, unlessLastCopy } from "#/operator/plan/cluster/storage/volume-deletion.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import { ordinalsForMembers } from "#/operator/types/cluster/ordinal-limit.ts";
 import {
   promoting,
   claim,
@@ -21,7 +21,7 @@ import {
   voter,
   waiting,
   replacing,
-} from "../../observed.ts";
+} from "#/test/unit/operator/plan/observed.ts";
 import { partner, SITE } from "../partner/sites.ts";
 
 const leader = (removed) => pod(0, { process: running(0, { site: { ...SITE, removed } }) });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { beginTakeOver } from "../../../../../../operator/plan/cluster/takeover/check-source.ts";
-import { MAX_REPLICAS } from "../../../../../../operator/types/cluster/etcd-cluster-spec.ts";
+import { beginTakeOver } from "#/operator/plan/cluster/takeover/check-source.ts";
+import { MAX_REPLICAS } from "#/operator/types/cluster/etcd-cluster-spec.ts";
 
 /**
  * Returns the decision on a takeover, in which an EtcdCluster's members replace those of a running etcd. That etcd is

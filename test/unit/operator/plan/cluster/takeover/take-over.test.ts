@@ -1,8 +1,17 @@
 import { describe, expect, test } from "vitest";
-import { noDataMessage } from "../../../../../../operator/plan/cluster/takeover/give-back.ts";
-import { takeOver as takeOverRule } from "../../../../../../operator/plan/cluster/takeover/take-over.ts";
-import { plan } from "../../../../../../operator/plan/plan.ts";
-import { claim, learnerAt, NOW_MS, observed, pod, running, unreachable, voter } from "../../observed.ts";
+import { noDataMessage } from "#/operator/plan/cluster/takeover/give-back.ts";
+import { takeOver as takeOverRule } from "#/operator/plan/cluster/takeover/take-over.ts";
+import { plan } from "#/operator/plan/plan.ts";
+import {
+  claim,
+  learnerAt,
+  NOW_MS,
+  observed,
+  pod,
+  running,
+  unreachable,
+  voter,
+} from "#/test/unit/operator/plan/observed.ts";
 
 const planTakeOver = (observation) => takeOverRule(observation, observation.takeOver);
 

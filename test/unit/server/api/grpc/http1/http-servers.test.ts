@@ -3,10 +3,10 @@ import type { ServerResponse } from "node:http";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
 import { expect, onTestFinished, test } from "vitest";
-import { httpServers } from "../../../../../../server/api/grpc/http1/http-servers.ts";
-import { SocketAccounts } from "../../../../../../server/api/grpc/listener/socket-accounts.ts";
-import { strictGuard } from "../../../../../support/harness/strict-guard.ts";
-import { testMemory } from "../../../lib/memory/test-memory.ts";
+import { httpServers } from "#/server/api/grpc/http1/http-servers.ts";
+import { SocketAccounts } from "#/server/api/grpc/listener/socket-accounts.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
+import { testMemory } from "#/test/unit/server/lib/memory/test-memory.ts";
 
 const HEADER_BYTES = 100_000;
 

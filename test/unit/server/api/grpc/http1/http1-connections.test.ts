@@ -2,9 +2,9 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { httpServers } from "../../../../../../server/api/grpc/http1/http-servers.ts";
-import { QUIET_MS } from "../../../../../../server/api/grpc/http1/http1-connections.ts";
-import { strictGuard } from "../../../../../support/harness/strict-guard.ts";
+import { httpServers } from "#/server/api/grpc/http1/http-servers.ts";
+import { QUIET_MS } from "#/server/api/grpc/http1/http1-connections.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
 
 const GRACE_MS = 7000;
 const REQUEST = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\n\r\n";

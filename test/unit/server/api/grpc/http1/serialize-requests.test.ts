@@ -3,7 +3,7 @@ import { connect, type AddressInfo } from "node:net";
 import { once } from "node:events";
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { serializeRequests } from "../../../../../../server/api/grpc/http1/serialize-requests.ts";
+import { serializeRequests } from "#/server/api/grpc/http1/serialize-requests.ts";
 
 const REQUESTS = 20_000;
 

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { expect, test } from "vitest";
-import { ConnectionLimiter } from "../../../../../../server/api/grpc/listener/connection-limiter.ts";
+import { ConnectionLimiter } from "#/server/api/grpc/listener/connection-limiter.ts";
 
 class FakeSocket extends EventEmitter {
   isOpen = true;

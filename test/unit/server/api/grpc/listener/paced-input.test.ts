@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { Readable } from "node:stream";
 import { expect, onTestFinished, test } from "vitest";
-import { paceInput } from "../../../../../../server/api/grpc/listener/paced-input.ts";
+import { paceInput } from "#/server/api/grpc/listener/paced-input.ts";
 
 test("delivers all input in order, one slice per event-loop iteration, and reads the socket no faster than it delivers", async () => {
   const server = createServer().listen(0, "127.0.0.1");

@@ -3,10 +3,10 @@ import { readFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { connect as connectTls, TLSSocket } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
-import { isSendBufferFull, sentBytes } from "../../../../../../server/api/grpc/listener/sent-bytes.ts";
-import { underlyingSocket } from "../../../../../../server/api/grpc/listener/underlying-socket.ts";
-import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
-import { TestCA } from "../../../../../support/tls/certificates.ts";
+import { isSendBufferFull, sentBytes } from "#/server/api/grpc/listener/sent-bytes.ts";
+import { underlyingSocket } from "#/server/api/grpc/listener/underlying-socket.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
 
 // These functions read Node's private fields. If Node changed them, a client that reads would look stalled.
 

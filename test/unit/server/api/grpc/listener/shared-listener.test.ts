@@ -3,10 +3,10 @@ import { connect, Socket } from "node:net";
 import { text as readText } from "node:stream/consumers";
 import { setImmediate as nextIteration, setTimeout } from "node:timers/promises";
 import { expect, onTestFinished, test } from "vitest";
-import { peekFirstBytes } from "../../../../../../server/api/grpc/listener/first-bytes.ts";
-import { httpServers } from "../../../../../../server/api/grpc/http1/http-servers.ts";
-import { SharedListener } from "../../../../../../server/api/grpc/listener/shared-listener.ts";
-import { strictGuard } from "../../../../../support/harness/strict-guard.ts";
+import { peekFirstBytes } from "#/server/api/grpc/listener/first-bytes.ts";
+import { httpServers } from "#/server/api/grpc/http1/http-servers.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
 
 test.each([
   ["POST / HTTP/1.1\r\n", "http1"],

@@ -3,14 +3,14 @@ import { once } from "node:events";
 import { connect, createServer, Socket, type AddressInfo } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { HandshakeQueue } from "../../../../../../server/api/grpc/listener/handshake-queue.ts";
-import { SharedListener } from "../../../../../../server/api/grpc/listener/shared-listener.ts";
-import { ServerTls } from "../../../../../../server/security/tls/tls-files.ts";
-import { setupShare } from "../../../../../../server/lib/scheduling/connection-schedulers.ts";
-import { TestCA } from "../../../../../support/tls/certificates.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { strictGuard } from "../../../../../support/harness/strict-guard.ts";
-import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
+import { HandshakeQueue } from "#/server/api/grpc/listener/handshake-queue.ts";
+import { SharedListener } from "#/server/api/grpc/listener/shared-listener.ts";
+import { ServerTls } from "#/server/security/tls/tls-files.ts";
+import { setupShare } from "#/server/lib/scheduling/connection-schedulers.ts";
+import { TestCA } from "#/test/support/tls/certificates.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { strictGuard } from "#/test/support/harness/strict-guard.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 /** Records a ClientHello. Other clients can replay it without doing any cryptographic work. */
 async function recordedHello(): Promise<Buffer> {

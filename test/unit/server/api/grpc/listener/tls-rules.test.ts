@@ -1,12 +1,12 @@
 import { copyFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { clientTls, type TlsFiles } from "../../../../../../server/security/tls/tls-files.ts";
-import { RSA, TestCA } from "../../../../../support/tls/certificates.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
-import { requestOverTls, listenTls } from "../../../../../support/tls/tls-port.ts";
-import { waitUntil } from "../../../../../support/time/wait-until.ts";
+import { clientTls, type TlsFiles } from "#/server/security/tls/tls-files.ts";
+import { RSA, TestCA } from "#/test/support/tls/certificates.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
+import { requestOverTls, listenTls } from "#/test/support/tls/tls-port.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 async function setUp() {
   const folder = tempFolder();

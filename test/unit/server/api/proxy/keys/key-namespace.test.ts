@@ -8,8 +8,8 @@ import {
   RangeResponseSchema,
   TxnRequestSchema,
   TxnResponseSchema,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { KeyNamespace } from "../../../../../../server/api/proxy/keys/key-namespace.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { KeyNamespace } from "#/server/api/proxy/keys/key-namespace.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 const latin1 = (key: Uint8Array): string => Buffer.from(key).toString("latin1");

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { KeyValueSchema } from "../../../../../../server/lib/proto/gen/kv_pb.js";
-import { PutRequestSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { LeasedKeys } from "../../../../../../server/api/proxy/leasing/leased-keys.ts";
-import { bytes, text } from "../../../../../support/storage/test-machine.ts";
+import { KeyValueSchema } from "#/server/lib/proto/gen/kv_pb.js";
+import { PutRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { LeasedKeys } from "#/server/api/proxy/leasing/leased-keys.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 
 const KEY = bytes("k");
 

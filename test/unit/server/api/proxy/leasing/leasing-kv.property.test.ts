@@ -1,22 +1,22 @@
 import { create } from "@bufbuild/protobuf";
 import { assert, integer, property } from "fast-check";
 import { expect, test } from "vitest";
-import { seededRandom, type Random } from "../../../../../../server/lib/base/prng.ts";
-import type { KeyValue } from "../../../../../../server/lib/proto/gen/kv_pb.js";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import type { KeyValue } from "#/server/lib/proto/gen/kv_pb.js";
 import {
   CompareSchema,
   DeleteRangeRequestSchema,
   PutRequestSchema,
   RangeRequestSchema,
   TxnRequestSchema,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { NO_ORIGIN } from "../../../../../../server/api/proxy/upstream/upstream.ts";
-import type { UpstreamKv } from "../../../../../../server/api/proxy/upstream/upstream-kv.ts";
-import { RpcError } from "../../../../../../server/lib/rpc/status.ts";
-import { bytes, text } from "../../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { NO_ORIGIN } from "#/server/api/proxy/upstream/upstream.ts";
+import type { UpstreamKv } from "#/server/api/proxy/upstream/upstream-kv.ts";
+import { RpcError } from "#/server/lib/rpc/status.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import { putOp, readOp } from "../leasing-fixtures.ts";
-import { searchSize } from "../../../../../support/harness/test-seed.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const KEYS = ["a", "b", "c"] as const;
 const OPERATIONS = 120;

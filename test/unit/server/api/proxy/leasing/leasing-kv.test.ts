@@ -1,14 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
-import {
-  PutRequestSchema,
-  RangeRequestSchema,
-  TxnRequestSchema,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { NO_ORIGIN, originWith } from "../../../../../../server/api/proxy/upstream/upstream.ts";
-import type { UpstreamKv } from "../../../../../../server/api/proxy/upstream/upstream-kv.ts";
-import { settled } from "../../../../../support/time/manual-timing.ts";
-import { bytes, text } from "../../../../../support/storage/test-machine.ts";
+import { PutRequestSchema, RangeRequestSchema, TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { NO_ORIGIN, originWith } from "#/server/api/proxy/upstream/upstream.ts";
+import type { UpstreamKv } from "#/server/api/proxy/upstream/upstream-kv.ts";
+import { settled } from "#/test/support/time/manual-timing.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import {
   deleteOp,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { LeasingLayout } from "../../../../../../server/api/proxy/leasing/leasing-layout.ts";
-import { bytes, text } from "../../../../../support/storage/test-machine.ts";
+import { LeasingLayout } from "#/server/api/proxy/leasing/leasing-layout.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 
 const layout = new LeasingLayout(bytes("l/"));
 

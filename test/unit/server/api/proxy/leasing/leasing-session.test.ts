@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { WatchResponseSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { LeasingSession } from "../../../../../../server/api/proxy/leasing/leasing-session.ts";
-import type { WatchSink } from "../../../../../../server/api/proxy/watch/watch-ranges.ts";
-import { Code, RpcError } from "../../../../../../server/lib/rpc/status.ts";
-import { ManualTiming, settled } from "../../../../../support/time/manual-timing.ts";
+import { WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { LeasingSession } from "#/server/api/proxy/leasing/leasing-session.ts";
+import type { WatchSink } from "#/server/api/proxy/watch/watch-ranges.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { ManualTiming, settled } from "#/test/support/time/manual-timing.ts";
 
 /**
  * Creates a session against a fake cluster that the test controls. A session holds the lease under which a proxy owns

@@ -7,10 +7,10 @@ import {
   CompareSchema,
   TxnRequestSchema,
   type TxnResponse,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { NO_ORIGIN, originWith } from "../../../../../../server/api/proxy/upstream/upstream.ts";
-import type { UpstreamKv } from "../../../../../../server/api/proxy/upstream/upstream-kv.ts";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { NO_ORIGIN, originWith } from "#/server/api/proxy/upstream/upstream.ts";
+import type { UpstreamKv } from "#/server/api/proxy/upstream/upstream-kv.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { LeasedCluster } from "../leased-cluster.ts";
 import { deleteOp, startLeasingProxies, put, putOp, read, readOp, valueIs } from "../leasing-fixtures.ts";
 

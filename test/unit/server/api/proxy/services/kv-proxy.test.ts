@@ -10,11 +10,11 @@ import {
   RangeResponseSchema,
   TxnRequestSchema,
   TxnResponseSchema,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { kvProxy } from "../../../../../../server/api/proxy/services/kv-proxy.ts";
-import type { UpstreamKv } from "../../../../../../server/api/proxy/upstream/upstream-kv.ts";
-import type { CallContext } from "../../../../../../server/lib/rpc/service.ts";
-import { Code } from "../../../../../../server/lib/rpc/status.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { kvProxy } from "#/server/api/proxy/services/kv-proxy.ts";
+import type { UpstreamKv } from "#/server/api/proxy/upstream/upstream-kv.ts";
+import type { CallContext } from "#/server/lib/rpc/service.ts";
+import { Code } from "#/server/lib/rpc/status.ts";
 
 const KEY = Uint8Array.of(97);
 const CALL: CallContext = {

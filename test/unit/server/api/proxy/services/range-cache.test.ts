@@ -1,12 +1,8 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import {
-  RangeRequestSchema,
-  RangeResponseSchema,
-  type RangeRequest,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { RangeCache } from "../../../../../../server/api/proxy/services/range-cache.ts";
+import { RangeRequestSchema, RangeResponseSchema, type RangeRequest } from "#/server/lib/proto/gen/rpc_pb.js";
+import { RangeCache } from "#/server/api/proxy/services/range-cache.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 const keys = (key: string, end = "") => ({ key: bytes(key), rangeEnd: bytes(end) });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { seededRandom } from "../../../../../../server/lib/base/prng.ts";
-import { RemotePicker, type Remote } from "../../../../../../server/api/proxy/tcp/remote-picker.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { RemotePicker, type Remote } from "#/server/api/proxy/tcp/remote-picker.ts";
 
 const remote = (port: number, priority = 0, weight = 0): Remote => ({ host: "h", port, priority, weight });
 

@@ -1,12 +1,8 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
-import type { Remote } from "../../../../../../server/api/proxy/tcp/remote-picker.ts";
-import {
-  LOOKUP_WAIT_MS,
-  RemoteResolver,
-  RESOLVE_EVERY_MS,
-} from "../../../../../../server/api/proxy/tcp/remote-resolver.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import type { Remote } from "#/server/api/proxy/tcp/remote-picker.ts";
+import { LOOKUP_WAIT_MS, RemoteResolver, RESOLVE_EVERY_MS } from "#/server/api/proxy/tcp/remote-resolver.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** A name's addresses, the code of its lookup's error, or a lookup that never ends. */
 type Records = Record<string, readonly string[] | "ENOTFOUND" | "EAI_AGAIN" | "hangs">;

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
-import { addressOf, type Remote } from "../../../../../../server/api/proxy/tcp/remote-picker.ts";
+import { addressOf, type Remote } from "#/server/api/proxy/tcp/remote-picker.ts";
 import {
   ANSWER_WAIT_MS,
   PROBE_INTERVAL_MS,
   SilenceMonitor,
   type Answer,
-} from "../../../../../../server/api/proxy/tcp/silence-monitor.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+} from "#/server/api/proxy/tcp/silence-monitor.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const TIMEOUT_MS = 2000;
 /** The longest time from a machine's death to the verdict. */

@@ -1,7 +1,7 @@
 import type { SrvRecord } from "node:dns";
 import { expect, test } from "vitest";
-import type { Logger } from "../../../../../../server/lib/ports/logger.ts";
-import { discoverEndpoints } from "../../../../../../server/api/proxy/tcp/srv-discovery.ts";
+import type { Logger } from "#/server/lib/ports/logger.ts";
+import { discoverEndpoints } from "#/server/api/proxy/tcp/srv-discovery.ts";
 
 const silentLogger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 

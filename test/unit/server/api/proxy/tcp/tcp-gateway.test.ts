@@ -7,15 +7,15 @@ import { Duplex } from "node:stream";
 import { buffer } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { seededRandom } from "../../../../../../server/lib/base/prng.ts";
-import type { Logger } from "../../../../../../server/lib/ports/logger.ts";
-import type { Remote } from "../../../../../../server/api/proxy/tcp/remote-picker.ts";
-import { DIAL_TIMEOUT_MS, Link } from "../../../../../../server/api/proxy/tcp/link.ts";
-import { PROBE_INTERVAL_MS } from "../../../../../../server/api/proxy/tcp/silence-monitor.ts";
-import { TcpGateway } from "../../../../../../server/api/proxy/tcp/tcp-gateway.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { recordingGuard } from "../../../../../support/harness/strict-guard.ts";
-import { waitUntil } from "../../../../../support/time/wait-until.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import type { Logger } from "#/server/lib/ports/logger.ts";
+import type { Remote } from "#/server/api/proxy/tcp/remote-picker.ts";
+import { DIAL_TIMEOUT_MS, Link } from "#/server/api/proxy/tcp/link.ts";
+import { PROBE_INTERVAL_MS } from "#/server/api/proxy/tcp/silence-monitor.ts";
+import { TcpGateway } from "#/server/api/proxy/tcp/tcp-gateway.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { recordingGuard } from "#/test/support/harness/strict-guard.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 /**
  * Starts a fake member. When a client half-closes, the member responds with its own name and the data that it received.

@@ -5,11 +5,11 @@ import {
   LeaseKeepAliveResponseSchema,
   type LeaseKeepAliveRequest,
   type LeaseKeepAliveResponse,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { LeaseRenewals } from "../../../../../../server/api/proxy/upstream/lease-renewals.ts";
-import type { Upstream } from "../../../../../../server/api/proxy/upstream/upstream.ts";
-import { Code, RpcError } from "../../../../../../server/lib/rpc/status.ts";
-import { waitUntil } from "../../../../../support/time/wait-until.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { LeaseRenewals } from "#/server/api/proxy/upstream/lease-renewals.ts";
+import type { Upstream } from "#/server/api/proxy/upstream/upstream.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 interface FakeStream {
   readonly sent: bigint[];

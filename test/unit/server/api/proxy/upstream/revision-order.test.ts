@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { RevisionOrder } from "../../../../../../server/api/proxy/upstream/revision-order.ts";
+import { RevisionOrder } from "#/server/api/proxy/upstream/revision-order.ts";
 
 /** Simulates members that respond with these revisions in order, and then repeat the last one. */
 function fakeMembers(...revisions: bigint[]) {

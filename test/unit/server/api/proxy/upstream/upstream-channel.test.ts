@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isEncrypted } from "../../../../../../server/client/grpc-target.ts";
+import { isEncrypted } from "#/server/client/grpc-target.ts";
 
 test.each([
   ["127.0.0.1:2379", false, false],

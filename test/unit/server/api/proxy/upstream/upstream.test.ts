@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, onTestFinished, test } from "vitest";
-import { KV, PutRequestSchema, RangeRequestSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Upstream } from "../../../../../../server/api/proxy/upstream/upstream.ts";
-import { Code, RpcError } from "../../../../../../server/lib/rpc/status.ts";
-import { fakeEtcd } from "../../../../../support/operator/fake-etcd.ts";
-import { waitUntil } from "../../../../../support/time/wait-until.ts";
+import { KV, PutRequestSchema, RangeRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Upstream } from "#/server/api/proxy/upstream/upstream.ts";
+import { Code, RpcError } from "#/server/lib/rpc/status.ts";
+import { fakeEtcd } from "#/test/support/operator/fake-etcd.ts";
+import { waitUntil } from "#/test/support/time/wait-until.ts";
 
 const { range, put } = KV.method;
 const RANGE = create(RangeRequestSchema, { key: Uint8Array.of(1) });

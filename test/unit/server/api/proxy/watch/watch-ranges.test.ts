@@ -1,14 +1,14 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { Event_EventType as EventType } from "../../../../../../server/lib/proto/gen/kv_pb.js";
-import { WatchResponseSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { WatchRanges, type WatchSink } from "../../../../../../server/api/proxy/watch/watch-ranges.ts";
+import { Event_EventType as EventType } from "#/server/lib/proto/gen/kv_pb.js";
+import { WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { WatchRanges, type WatchSink } from "#/server/api/proxy/watch/watch-ranges.ts";
 import {
   WatchReceiver,
   type WatchNotification,
   type WatchReceiverOptions,
-} from "../../../../../../server/api/proxy/watch/watch-receiver.ts";
+} from "#/server/api/proxy/watch/watch-receiver.ts";
 
 const bytes = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text));
 const KEYS = { key: Uint8Array.of(97), rangeEnd: new Uint8Array() };

@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { healthService } from "../../../../../../server/api/services/admin/health-service.ts";
-import { ServingState } from "../../../../../../server/api/services/admin/serving-state.ts";
+import { healthService } from "#/server/api/services/admin/health-service.ts";
+import { ServingState } from "#/server/api/services/admin/serving-state.ts";
 import {
   HealthCheckResponse_ServingStatus as ServingStatus,
   type HealthCheckRequest,
   type HealthCheckResponse,
-} from "../../../../../../server/lib/proto/gen/health_pb.js";
-import type { StreamCall } from "../../../../../../server/lib/rpc/service.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+} from "#/server/lib/proto/gen/health_pb.js";
+import type { StreamCall } from "#/server/lib/rpc/service.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const request = (service: string) => ({ service }) as HealthCheckRequest;
 const MAX_WAIT_MS = 7000;

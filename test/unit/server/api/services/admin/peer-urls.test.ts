@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { checkPeerUrls } from "../../../../../../server/api/services/admin/peer-urls.ts";
+import { checkPeerUrls } from "#/server/api/services/admin/peer-urls.ts";
 
 test.each([
   "http://127.0.0.1:2380",

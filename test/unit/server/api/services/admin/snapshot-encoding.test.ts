@@ -1,8 +1,8 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { encodeSnapshotResponse } from "../../../../../../server/api/services/admin/snapshot-encoding.ts";
-import { SnapshotResponseSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
+import { encodeSnapshotResponse } from "#/server/api/services/admin/snapshot-encoding.ts";
+import { SnapshotResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
 
 test("encodes a snapshot chunk to the same bytes as the generated codec", async () => {
   const response = fc.record({

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import type { Access } from "../../../../../../server/api/services/access.ts";
-import { maintenanceService } from "../../../../../../server/api/services/admin/maintenance-service.ts";
-import type { Node } from "../../../../../../server/member/assembly/node.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import type { Access } from "#/server/api/services/access.ts";
+import { maintenanceService } from "#/server/api/services/admin/maintenance-service.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 test("fails the stream and releases the snapshot if the client reads nothing for 30 s", async () => {
   const clock = new ManualClock();

@@ -1,20 +1,20 @@
 import { create } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { auditCalls } from "../../../../../../server/api/services/audit/audit-calls.ts";
-import { AuditJson } from "../../../../../../server/api/services/audit/audit-json.ts";
-import { auditLeaseExpiry } from "../../../../../../server/api/services/audit/audit-lease-expiry.ts";
-import { AuditLog } from "../../../../../../server/api/services/audit/audit-log.ts";
-import { AUDITED_METHODS } from "../../../../../../server/api/services/audit/audited-methods.ts";
-import { byteString } from "../../../../../../server/lib/base/byte-string.ts";
-import { DomainError } from "../../../../../../server/lib/base/domain-error.ts";
-import { keyOfText } from "../../../../../../server/state/policy/key-text.ts";
-import { parsePolicy } from "../../../../../../server/state/policy/parse-policy.ts";
-import { Membership } from "../../../../../../server/lib/proto/gen/kvorum_membership_pb.js";
-import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { Election } from "../../../../../../server/lib/proto/gen/v3election_pb.js";
-import { Lock } from "../../../../../../server/lib/proto/gen/v3lock_pb.js";
-import { bytes, TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { auditCalls } from "#/server/api/services/audit/audit-calls.ts";
+import { AuditJson } from "#/server/api/services/audit/audit-json.ts";
+import { auditLeaseExpiry } from "#/server/api/services/audit/audit-lease-expiry.ts";
+import { AuditLog } from "#/server/api/services/audit/audit-log.ts";
+import { AUDITED_METHODS } from "#/server/api/services/audit/audited-methods.ts";
+import { byteString } from "#/server/lib/base/byte-string.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { keyOfText } from "#/server/state/policy/key-text.ts";
+import { parsePolicy } from "#/server/state/policy/parse-policy.ts";
+import { Membership } from "#/server/lib/proto/gen/kvorum_membership_pb.js";
+import { Auth, Cluster, KV, Lease, Maintenance, Watch } from "#/server/lib/proto/gen/rpc_pb.js";
+import { Election } from "#/server/lib/proto/gen/v3election_pb.js";
+import { Lock } from "#/server/lib/proto/gen/v3lock_pb.js";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const METHODS = [KV, Watch, Lease, Cluster, Maintenance, Auth, Lock, Election, Membership].flatMap(
   ({ methods }) => methods,

@@ -1,9 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
-import { kvService } from "../../../../../../server/api/services/kv/kv-service.ts";
-import { TxnRequestSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { collectGarbage } from "../../../../../support/harness/collect-garbage.ts";
-import { bytes, TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { kvService } from "#/server/api/services/kv/kv-service.ts";
+import { TxnRequestSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { collectGarbage } from "#/test/support/harness/collect-garbage.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 test("a transaction with a large range holds no memory for its response while it waits for a leader", async () => {
   const member = new TestMachine();

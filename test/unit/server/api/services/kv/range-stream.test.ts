@@ -1,18 +1,18 @@
 import { create, type MessageInitShape } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { Access } from "../../../../../../server/api/services/access.ts";
-import { rangeStream } from "../../../../../../server/api/services/kv/range-stream.ts";
-import type { Fetching } from "../../../../../../server/state/mvcc/fetching.ts";
-import type { Node } from "../../../../../../server/member/assembly/node.ts";
+import { Access } from "#/server/api/services/access.ts";
+import { rangeStream } from "#/server/api/services/kv/range-stream.ts";
+import type { Fetching } from "#/server/state/mvcc/fetching.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
 import {
   RangeRequest_SortTarget as SortTarget,
   RangeRequestSchema,
   type RangeStreamResponse,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { NodeStats } from "../../../../../../server/member/tasks/node-stats.ts";
-import { Pins } from "../../../../../../server/lib/base/pins.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { bytes, TestMachine, text } from "../../../../../support/storage/test-machine.ts";
+} from "#/server/lib/proto/gen/rpc_pb.js";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { Pins } from "#/server/lib/base/pins.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 
 const KEYS = Array.from({ length: 30 }, (_, index) => `k${String(index + 10)}`);
 

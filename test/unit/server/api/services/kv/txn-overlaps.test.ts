@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { checkOverlaps } from "../../../../../../server/api/services/kv/txn-overlaps.ts";
-import { runToCompletion } from "../../../../../../server/lib/base/slices.ts";
-import { RequestOpSchema, type RequestOp } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes, text } from "../../../../../support/storage/test-machine.ts";
+import { checkOverlaps } from "#/server/api/services/kv/txn-overlaps.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { RequestOpSchema, type RequestOp } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 
 type OpSpec =
   | { readonly put: string }

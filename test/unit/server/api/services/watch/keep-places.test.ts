@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { keepPlaces } from "../../../../../../server/api/services/watch/keep-places.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { keepPlaces } from "#/server/api/services/watch/keep-places.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 test("a watcher that is behind gets its place when it has caught up, and delays no other", async () => {
   const clock = new ManualClock();

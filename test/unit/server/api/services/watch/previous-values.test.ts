@@ -1,16 +1,16 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { HistoryHold } from "../../../../../../server/api/services/watch/history-hold.ts";
-import { Pins } from "../../../../../../server/lib/base/pins.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { PreviousValues, type EventGroup } from "../../../../../../server/api/services/watch/previous-values.ts";
-import { deleteEvent } from "../../../../../../server/state/mvcc/events.ts";
-import type { Fetching } from "../../../../../../server/state/mvcc/fetching.ts";
-import type { Node } from "../../../../../../server/member/assembly/node.ts";
-import { EventSchema, type Event } from "../../../../../../server/lib/proto/gen/kv_pb.js";
-import { WatchResponseSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { encodeWatchResponse } from "../../../../../../server/lib/proto/watch-codec.ts";
-import { bytes, TestMachine, text } from "../../../../../support/storage/test-machine.ts";
+import { HistoryHold } from "#/server/api/services/watch/history-hold.ts";
+import { Pins } from "#/server/lib/base/pins.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { PreviousValues, type EventGroup } from "#/server/api/services/watch/previous-values.ts";
+import { deleteEvent } from "#/server/state/mvcc/events.ts";
+import type { Fetching } from "#/server/state/mvcc/fetching.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { EventSchema, type Event } from "#/server/lib/proto/gen/kv_pb.js";
+import { WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { encodeWatchResponse } from "#/server/lib/proto/watch-codec.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 
 /** Returns the means to queue events on a member, as a stream does. */
 function queueOn({ machine }: TestMachine) {

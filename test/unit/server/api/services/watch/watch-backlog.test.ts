@@ -1,14 +1,14 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { UNUSED_TURN_MS, WatchBacklog } from "../../../../../../server/api/services/watch/watch-backlog.ts";
-import { rowKey } from "../../../../../../server/storage/backend/revision.ts";
-import { runToCompletion } from "../../../../../../server/lib/base/slices.ts";
-import { HistoryEvents } from "../../../../../../server/state/mvcc/history-events.ts";
-import { encodeTombstone } from "../../../../../../server/state/mvcc/record-codec.ts";
-import { EventSchema, type Event } from "../../../../../../server/lib/proto/gen/kv_pb.js";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
-import { MB, testMemory } from "../../../lib/memory/test-memory.ts";
+import { UNUSED_TURN_MS, WatchBacklog } from "#/server/api/services/watch/watch-backlog.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { HistoryEvents } from "#/server/state/mvcc/history-events.ts";
+import { encodeTombstone } from "#/server/state/mvcc/record-codec.ts";
+import { EventSchema, type Event } from "#/server/lib/proto/gen/kv_pb.js";
+import { bytes } from "#/test/support/storage/test-machine.ts";
+import { MB, testMemory } from "#/test/unit/server/lib/memory/test-memory.ts";
 
 const eventOf = (size) => [create(EventSchema, { kv: { value: new Uint8Array(size) } })];
 

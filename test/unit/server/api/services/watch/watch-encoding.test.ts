@@ -1,11 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { encodeLargeResponse, watchEncoder } from "../../../../../../server/api/services/watch/watch-encoding.ts";
-import { toWatchEvent } from "../../../../../../server/state/mvcc/events.ts";
-import type { Fetching } from "../../../../../../server/state/mvcc/fetching.ts";
-import type { Node } from "../../../../../../server/member/assembly/node.ts";
-import { WatchResponseSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
+import { encodeLargeResponse, watchEncoder } from "#/server/api/services/watch/watch-encoding.ts";
+import { toWatchEvent } from "#/server/state/mvcc/events.ts";
+import type { Fetching } from "#/server/state/mvcc/fetching.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import { WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 
 test("encodes a large response in time slices to the same bytes as the generated codec, and encodes shared events only once", async () => {
   let pauses = 0;

@@ -1,10 +1,10 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
-import { WatchSender } from "../../../../../../server/api/services/watch/watch-sender.ts";
-import { runToCompletion } from "../../../../../../server/lib/base/slices.ts";
-import { TINY_BYTES } from "../../../../../../server/lib/memory/client-limits.ts";
-import { WatchResponseSchema } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { MB, testMemory } from "../../../lib/memory/test-memory.ts";
+import { WatchSender } from "#/server/api/services/watch/watch-sender.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { TINY_BYTES } from "#/server/lib/memory/client-limits.ts";
+import { WatchResponseSchema } from "#/server/lib/proto/gen/rpc_pb.js";
+import { MB, testMemory } from "#/test/unit/server/lib/memory/test-memory.ts";
 
 function setUp() {
   const { memory, connect } = testMemory({ responseBytes: MB, maxResponseBytes: 2 * MB });

@@ -1,12 +1,12 @@
 import { create } from "@bufbuild/protobuf";
 import { expect, test } from "vitest";
-import { watchService } from "../../../../../../server/api/services/watch/watch-service.ts";
-import { COMPATIBILITIES } from "../../../../../../server/lib/base/compatibility.ts";
-import { RequestQueue } from "../../../../../../server/api/grpc/request-queue.ts";
-import { WatchRequestSchema, type WatchRequest } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { NodeStats } from "../../../../../../server/member/tasks/node-stats.ts";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { watchService } from "#/server/api/services/watch/watch-service.ts";
+import { COMPATIBILITIES } from "#/server/lib/base/compatibility.ts";
+import { RequestQueue } from "#/server/api/grpc/request-queue.ts";
+import { WatchRequestSchema, type WatchRequest } from "#/server/lib/proto/gen/rpc_pb.js";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const WATCHES = 10_000;
 const PROGRESS_INTERVAL_MS = 60_000;

@@ -1,28 +1,24 @@
 import { create, fromBinary } from "@bufbuild/protobuf";
 import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { WatchPace } from "../../../../../../server/api/services/watch/watch-pace.ts";
-import { WatchStream } from "../../../../../../server/api/services/watch/watch-stream.ts";
-import { COMPATIBILITIES } from "../../../../../../server/lib/base/compatibility.ts";
-import { DomainError } from "../../../../../../server/lib/base/domain-error.ts";
-import { Fifo } from "../../../../../../server/lib/base/fifo.ts";
-import { NodeStats } from "../../../../../../server/member/tasks/node-stats.ts";
-import { encodeRecord } from "../../../../../../server/state/mvcc/record-codec.ts";
-import type { Node } from "../../../../../../server/member/assembly/node.ts";
-import type { WatchSink } from "../../../../../../server/member/tasks/store/watch-sink.ts";
-import { EventSchema } from "../../../../../../server/lib/proto/gen/kv_pb.js";
-import {
-  WatchCreateRequestSchema,
-  WatchResponseSchema,
-  type WatchResponse,
-} from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { encodeWatchResponse } from "../../../../../../server/lib/proto/watch-codec.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { bytes, text } from "../../../../../support/storage/test-machine.ts";
-import { cpuMsOf } from "../../../../../support/time/cpu-time.ts";
-import { checkFigure } from "../../../../../support/harness/check-figure.ts";
-import { testMemory } from "../../../lib/memory/test-memory.ts";
-import { searchSize } from "../../../../../support/harness/test-seed.ts";
+import { WatchPace } from "#/server/api/services/watch/watch-pace.ts";
+import { WatchStream } from "#/server/api/services/watch/watch-stream.ts";
+import { COMPATIBILITIES } from "#/server/lib/base/compatibility.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { Fifo } from "#/server/lib/base/fifo.ts";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { encodeRecord } from "#/server/state/mvcc/record-codec.ts";
+import type { Node } from "#/server/member/assembly/node.ts";
+import type { WatchSink } from "#/server/member/tasks/store/watch-sink.ts";
+import { EventSchema } from "#/server/lib/proto/gen/kv_pb.js";
+import { WatchCreateRequestSchema, WatchResponseSchema, type WatchResponse } from "#/server/lib/proto/gen/rpc_pb.js";
+import { encodeWatchResponse } from "#/server/lib/proto/watch-codec.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
+import { cpuMsOf } from "#/test/support/time/cpu-time.ts";
+import { checkFigure } from "#/test/support/harness/check-figure.ts";
+import { testMemory } from "#/test/unit/server/lib/memory/test-memory.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const WATCHERS = 4000;
 const EVENT = create(EventSchema, { kv: { key: bytes("key"), value: bytes("value"), modRevision: 2n } });

@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import type { NodeId } from "../../../../../../server/lib/base/ids.ts";
-import { ElectionHold } from "../../../../../../server/consensus/driver/safeguards/election-hold.ts";
-import { MessageType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { ElectionHold } from "#/server/consensus/driver/safeguards/election-hold.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 /**
  * Creates the election hold of a member that has just started. While the hold is active, the member takes no part in

@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import type { NodeId } from "../../../../../../server/lib/base/ids.ts";
-import { IncompatiblePeers } from "../../../../../../server/consensus/driver/safeguards/incompatible-peers.ts";
-import type { DataMismatch } from "../../../../../../server/lib/ports/peer-handlers.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { RawNodeGroup } from "../../raft/raw-node-group.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { IncompatiblePeers } from "#/server/consensus/driver/safeguards/incompatible-peers.ts";
+import type { DataMismatch } from "#/server/lib/ports/peer-handlers.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { RawNodeGroup } from "#/test/unit/server/consensus/raft/raw-node-group.ts";
 
 /**
  * Reports each peer's data mismatch to member 1. Returns whether the member was outvoted at each mismatch of initial

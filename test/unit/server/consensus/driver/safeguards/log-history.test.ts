@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { logHistory } from "../../../../../../server/consensus/driver/safeguards/log-history.ts";
+import { logHistory } from "#/server/consensus/driver/safeguards/log-history.ts";
 
 test("the history ends at the applied entries while a snapshot of the next entry is being installed", () => {
   const applied = { base: { index: 1, term: 1 }, starts: [{ index: 2, term: 2, fingerprint: 7 }], lastIndex: 9 };

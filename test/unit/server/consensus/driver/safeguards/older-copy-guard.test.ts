@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import type { NodeId } from "../../../../../../server/lib/base/ids.ts";
-import { OlderCopyGuard } from "../../../../../../server/consensus/driver/safeguards/older-copy-guard.ts";
-import { MessageType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { makeMessage } from "../../../../../../server/consensus/raft/make-message.ts";
-import { emptyLog, silentLogger } from "../../../../../support/network/peer-member.ts";
-import { bytes, RawNodeGroup } from "../../raft/raw-node-group.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { OlderCopyGuard } from "#/server/consensus/driver/safeguards/older-copy-guard.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { makeMessage } from "#/server/consensus/raft/make-message.ts";
+import { emptyLog, silentLogger } from "#/test/support/network/peer-member.ts";
+import { bytes, RawNodeGroup } from "#/test/unit/server/consensus/raft/raw-node-group.ts";
 
 const REPORTING_PEER = 9n;
 /** The member has applied 20 terms, and each began at ten times its number. The last has only its first entry. */

@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
-import type { NodeId } from "../../../../../../server/lib/base/ids.ts";
-import { RemovalReports } from "../../../../../../server/consensus/driver/safeguards/removal-reports.ts";
-import type { RemovalDispute } from "../../../../../../server/lib/ports/log.ts";
-import { RawNodeGroup } from "../../raft/raw-node-group.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import { RemovalReports } from "#/server/consensus/driver/safeguards/removal-reports.ts";
+import type { RemovalDispute } from "#/server/lib/ports/log.ts";
+import { RawNodeGroup } from "#/test/unit/server/consensus/raft/raw-node-group.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 /**
  * Sets up member 1, which collects reports from peers that it has been removed. A report is refuted if the cluster

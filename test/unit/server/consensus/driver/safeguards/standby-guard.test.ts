@@ -1,8 +1,8 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { StandbyGuard } from "../../../../../../server/consensus/driver/safeguards/standby-guard.ts";
-import { MessageType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { StandbyGuard } from "#/server/consensus/driver/safeguards/standby-guard.ts";
+import { MessageType } from "#/server/lib/proto/raft-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const COMMIT = 10;
 const TICK_MS = 100;

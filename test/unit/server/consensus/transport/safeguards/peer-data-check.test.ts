@@ -1,11 +1,8 @@
 import { expect, test } from "vitest";
-import type { NodeId } from "../../../../../../server/lib/base/ids.ts";
-import type { DataMismatch } from "../../../../../../server/lib/ports/peer-handlers.ts";
-import {
-  PeerDataCheck,
-  type PeerDataCheckOptions,
-} from "../../../../../../server/consensus/transport/safeguards/peer-data-check.ts";
-import { emptyLog } from "../../../../../support/network/peer-member.ts";
+import type { NodeId } from "#/server/lib/base/ids.ts";
+import type { DataMismatch } from "#/server/lib/ports/peer-handlers.ts";
+import { PeerDataCheck, type PeerDataCheckOptions } from "#/server/consensus/transport/safeguards/peer-data-check.ts";
+import { emptyLog } from "#/test/support/network/peer-member.ts";
 
 const MEMBER_1 = 1n;
 const MEMBER_2 = 2n;

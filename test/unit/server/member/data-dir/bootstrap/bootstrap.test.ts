@@ -3,11 +3,11 @@ import {
   bootstrapExisting,
   WrongMemberError,
   type InitialCluster,
-} from "../../../../../../server/member/data-dir/bootstrap/bootstrap.ts";
-import { sameUrlsByAddress, type SameUrls } from "../../../../../../server/member/data-dir/bootstrap/same-urls.ts";
-import type { Logger } from "../../../../../../server/lib/ports/logger.ts";
-import type { PeerCalls, RemoteMember } from "../../../../../../server/lib/ports/network.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+} from "#/server/member/data-dir/bootstrap/bootstrap.ts";
+import { sameUrlsByAddress, type SameUrls } from "#/server/member/data-dir/bootstrap/same-urls.ts";
+import type { Logger } from "#/server/lib/ports/logger.ts";
+import type { PeerCalls, RemoteMember } from "#/server/lib/ports/network.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const unexpectedCall = (): Promise<never> => Promise.reject(new Error("unexpected call"));

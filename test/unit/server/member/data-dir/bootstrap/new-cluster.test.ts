@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { bootstrapNew, newClusterIdentity } from "../../../../../../server/member/data-dir/bootstrap/bootstrap.ts";
+import { bootstrapNew, newClusterIdentity } from "#/server/member/data-dir/bootstrap/bootstrap.ts";
 
 const clusterOf = (names, selfName = "a") => ({
   selfName,

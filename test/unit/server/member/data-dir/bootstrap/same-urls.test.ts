@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { sameUrlsByAddress } from "../../../../../../server/member/data-dir/bootstrap/same-urls.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger as logger } from "../../../../../support/network/peer-member.ts";
+import { sameUrlsByAddress } from "#/server/member/data-dir/bootstrap/same-urls.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger as logger } from "#/test/support/network/peer-member.ts";
 
 const ADDRESSES: Readonly<Record<string, string>> = {
   vm: "127.0.0.1",

@@ -1,45 +1,37 @@
 import { create, toBinary, type MessageInitShape } from "@bufbuild/protobuf";
-import { StateMachine } from "../../../../../../server/state/apply/state-machine.ts";
-import { ALL_BUCKETS, bucketKey, BUCKETS, META } from "../../../../../../server/storage/backend/buckets.ts";
-import type { Store, StoreOperation } from "../../../../../../server/storage/backend/store.ts";
-import { COMPATIBILITIES } from "../../../../../../server/lib/base/compatibility.ts";
-import { crc32c } from "../../../../../../server/lib/base/crc32c.ts";
-import { seededRandom, type Random } from "../../../../../../server/lib/base/prng.ts";
-import { runToCompletion } from "../../../../../../server/lib/base/slices.ts";
-import { initialState } from "../../../../../../server/member/data-dir/bootstrap/bootstrap.ts";
-import { convertFromEtcd } from "../../../../../../server/member/data-dir/conversion/convert-from-etcd.ts";
-import { convertToEtcd } from "../../../../../../server/member/data-dir/conversion/convert-to-etcd.ts";
-import { finishInterruptedConversion } from "../../../../../../server/member/data-dir/conversion/finish-conversion.ts";
-import {
-  inspectEtcdData,
-  isEtcdDataDir,
-} from "../../../../../../server/member/data-dir/conversion/inspect-etcd-data.ts";
-import { dataFolder, type DataFolder } from "../../../../../../server/member/data-dir/data-folder.ts";
-import { recover } from "../../../../../../server/member/data-dir/recover.ts";
-import type { Recovered } from "../../../../../../server/member/data-dir/recovered.ts";
-import { scanRows } from "../../../../../../server/member/data-dir/restore/read-stopped-member.ts";
-import { EntryApplier } from "../../../../../../server/member/data-dir/stopped-member/entry-applier.ts";
-import { encodeWalMetadata } from "../../../../../../server/member/data-dir/wal-survey.ts";
-import type { PeerCalls } from "../../../../../../server/lib/ports/network.ts";
-import { InternalRaftRequestSchema } from "../../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import {
-  EntryType,
-  type ConfState,
-  type Entry,
-  type HardState,
-} from "../../../../../../server/lib/proto/raft-message.ts";
-import { confChangeOfEntry } from "../../../../../../server/consensus/raft/conf-change.ts";
-import type { RowBatches } from "../../../../../../server/storage/snapshot/database-stream.ts";
-import { readDatabase } from "../../../../../../server/storage/snapshot/snapshot-file.ts";
-import { Wal, type WalAppend } from "../../../../../../server/storage/wal/wal.ts";
-import { processDisk } from "../../../../../simulation/server/member/process-disk.ts";
-import { SimulatedProcess } from "../../../../../simulation/server/member/simulated-process.ts";
-import { SimulatedStores } from "../../../../../simulation/server/member/simulated-stores.ts";
-import { VirtualTime } from "../../../../../simulation/server/member/virtual-time.ts";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
-import { MACHINE_OPTIONS } from "../../../../../support/storage/test-machine.ts";
-import { writeDatabase } from "../../../../../support/storage/write-database.ts";
+import { StateMachine } from "#/server/state/apply/state-machine.ts";
+import { ALL_BUCKETS, bucketKey, BUCKETS, META } from "#/server/storage/backend/buckets.ts";
+import type { Store, StoreOperation } from "#/server/storage/backend/store.ts";
+import { COMPATIBILITIES } from "#/server/lib/base/compatibility.ts";
+import { crc32c } from "#/server/lib/base/crc32c.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { runToCompletion } from "#/server/lib/base/slices.ts";
+import { initialState } from "#/server/member/data-dir/bootstrap/bootstrap.ts";
+import { convertFromEtcd } from "#/server/member/data-dir/conversion/convert-from-etcd.ts";
+import { convertToEtcd } from "#/server/member/data-dir/conversion/convert-to-etcd.ts";
+import { finishInterruptedConversion } from "#/server/member/data-dir/conversion/finish-conversion.ts";
+import { inspectEtcdData, isEtcdDataDir } from "#/server/member/data-dir/conversion/inspect-etcd-data.ts";
+import { dataFolder, type DataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { recover } from "#/server/member/data-dir/recover.ts";
+import type { Recovered } from "#/server/member/data-dir/recovered.ts";
+import { scanRows } from "#/server/member/data-dir/restore/read-stopped-member.ts";
+import { EntryApplier } from "#/server/member/data-dir/stopped-member/entry-applier.ts";
+import { encodeWalMetadata } from "#/server/member/data-dir/wal-survey.ts";
+import type { PeerCalls } from "#/server/lib/ports/network.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { EntryType, type ConfState, type Entry, type HardState } from "#/server/lib/proto/raft-message.ts";
+import { confChangeOfEntry } from "#/server/consensus/raft/conf-change.ts";
+import type { RowBatches } from "#/server/storage/snapshot/database-stream.ts";
+import { readDatabase } from "#/server/storage/snapshot/snapshot-file.ts";
+import { Wal, type WalAppend } from "#/server/storage/wal/wal.ts";
+import { processDisk } from "#/test/simulation/server/member/process-disk.ts";
+import { SimulatedProcess } from "#/test/simulation/server/member/simulated-process.ts";
+import { SimulatedStores } from "#/test/simulation/server/member/simulated-stores.ts";
+import { VirtualTime } from "#/test/simulation/server/member/virtual-time.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { MACHINE_OPTIONS } from "#/test/support/storage/test-machine.ts";
+import { writeDatabase } from "#/test/support/storage/write-database.ts";
 
 const SEGMENT_BYTES = 4096;
 const IDENTITY = { selfId: 1n, clusterId: 9n };

@@ -1,25 +1,18 @@
 import { describe, expect, test } from "vitest";
-import { bucketKey, META } from "../../../../../../server/storage/backend/buckets.ts";
-import { confStateJson } from "../../../../../../server/storage/backend/conf-state-json.ts";
-import { uint64Bytes } from "../../../../../../server/storage/backend/uint64.ts";
-import { V2Store } from "../../../../../../server/state/cluster/v2-store.ts";
-import { memberJson } from "../../../../../../server/state/cluster/member-json.ts";
-import { readEtcdDatabase } from "../../../../../../server/member/data-dir/conversion/etcd-database.ts";
-import { etcdMembers } from "../../../../../../server/member/data-dir/conversion/etcd-members.ts";
-import { surveyWal } from "../../../../../../server/member/data-dir/wal-survey.ts";
-import {
-  inspectEtcdData,
-  readKeptMode,
-} from "../../../../../../server/member/data-dir/conversion/inspect-etcd-data.ts";
-import { readKeptCompatibility } from "../../../../../../server/member/data-dir/conversion/kept-compatibility.ts";
-import { readSmallFile, writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { ConfChangeType, type Entry } from "../../../../../../server/lib/proto/raft-message.ts";
-import { entryOfConfChange } from "../../../../../../server/consensus/raft/conf-change.ts";
-import {
-  encodeSnapFile,
-  receivedDatabaseName,
-  snapFileName,
-} from "../../../../../../server/storage/snapshot/snap-file.ts";
+import { bucketKey, META } from "#/server/storage/backend/buckets.ts";
+import { confStateJson } from "#/server/storage/backend/conf-state-json.ts";
+import { uint64Bytes } from "#/server/storage/backend/uint64.ts";
+import { V2Store } from "#/server/state/cluster/v2-store.ts";
+import { memberJson } from "#/server/state/cluster/member-json.ts";
+import { readEtcdDatabase } from "#/server/member/data-dir/conversion/etcd-database.ts";
+import { etcdMembers } from "#/server/member/data-dir/conversion/etcd-members.ts";
+import { surveyWal } from "#/server/member/data-dir/wal-survey.ts";
+import { inspectEtcdData, readKeptMode } from "#/server/member/data-dir/conversion/inspect-etcd-data.ts";
+import { readKeptCompatibility } from "#/server/member/data-dir/conversion/kept-compatibility.ts";
+import { readSmallFile, writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { ConfChangeType, type Entry } from "#/server/lib/proto/raft-message.ts";
+import { entryOfConfChange } from "#/server/consensus/raft/conf-change.ts";
+import { encodeSnapFile, receivedDatabaseName, snapFileName } from "#/server/storage/snapshot/snap-file.ts";
 import { ConversionHost, firstEntries, puts, requestEntry, VOTERS, type MemberData } from "./conversion-host.ts";
 import { watchOrder } from "../watch-order.ts";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { findUnmetNeed } from "../../../../../../server/member/data-dir/conversion/etcd-target.ts";
+import { findUnmetNeed } from "#/server/member/data-dir/conversion/etcd-target.ts";
 
 const NEEDS = { release: { major: 3, minor: 6 }, minQuotaBytes: 100, quotaBytes: 150 };
 const etcd = (minor) => ({ release: { major: 3, minor } });

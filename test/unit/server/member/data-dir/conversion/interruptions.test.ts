@@ -1,12 +1,9 @@
 import { describe, expect, test } from "vitest";
-import { seededRandom } from "../../../../../../server/lib/base/prng.ts";
-import { stagedPaths } from "../../../../../../server/member/data-dir/conversion/staged-files.ts";
-import {
-  hasConversionMarker,
-  hasEtcdDatabase,
-} from "../../../../../../server/member/data-dir/safeguards/etcd-guard.ts";
-import { DiskError, noSpaceError } from "../../../../../../server/lib/ports/disk-error.ts";
-import { TEST_SEED } from "../../../../../support/harness/test-seed.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { stagedPaths } from "#/server/member/data-dir/conversion/staged-files.ts";
+import { hasConversionMarker, hasEtcdDatabase } from "#/server/member/data-dir/safeguards/etcd-guard.ts";
+import { DiskError, noSpaceError } from "#/server/lib/ports/disk-error.ts";
+import { searchStride, TEST_SEED } from "#/test/support/harness/test-seed.ts";
 import { ConversionHost, firstEntries, puts, type MemberData } from "./conversion-host.ts";
 
 const HARD_STATE = { term: 3, vote: 2n, commit: 8 };
@@ -46,7 +43,7 @@ describe.each(["toKvorum", "toEtcd"] as const)("%s", (direction) => {
     const { original, data } = await start();
     const random = seededRandom(TEST_SEED);
     let step = 0;
-    for (let isFinished = false; !isFinished; step++) {
+    for (let isFinished = false; !isFinished; step += searchStride()) {
       const host = original.copy();
       let steps = 0;
       host.diesAt = (operation) => CHANGING_OPERATIONS.test(operation) && steps++ >= step;

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { COMPATIBILITIES } from "../../../../../../server/lib/base/compatibility.ts";
-import { convertFromEtcd } from "../../../../../../server/member/data-dir/conversion/convert-from-etcd.ts";
-import { convertToEtcd } from "../../../../../../server/member/data-dir/conversion/convert-to-etcd.ts";
-import { inspectEtcdData } from "../../../../../../server/member/data-dir/conversion/inspect-etcd-data.ts";
-import { stagedPaths } from "../../../../../../server/member/data-dir/conversion/staged-files.ts";
-import { ExplainedError } from "../../../../../../server/lib/base/explained-error.ts";
+import { COMPATIBILITIES } from "#/server/lib/base/compatibility.ts";
+import { convertFromEtcd } from "#/server/member/data-dir/conversion/convert-from-etcd.ts";
+import { convertToEtcd } from "#/server/member/data-dir/conversion/convert-to-etcd.ts";
+import { inspectEtcdData } from "#/server/member/data-dir/conversion/inspect-etcd-data.ts";
+import { stagedPaths } from "#/server/member/data-dir/conversion/staged-files.ts";
+import { ExplainedError } from "#/server/lib/base/explained-error.ts";
 import { AuditedHost, contents } from "../audited-host.ts";
 import { ConversionHost, firstEntries, puts } from "./conversion-host.ts";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { rowKey } from "../../../../../../server/storage/backend/revision.ts";
-import { stageEtcdDatabase } from "../../../../../../server/member/data-dir/conversion/stage-etcd-database.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
+import { stageEtcdDatabase } from "#/server/member/data-dir/conversion/stage-etcd-database.ts";
 import { AuditedHost } from "../audited-host.ts";
 
 const MIB = 1024 * 1024;

@@ -1,16 +1,11 @@
 import { expect, test } from "vitest";
-import { memberJson } from "../../../../../../server/state/cluster/member-json.ts";
-import type { Member } from "../../../../../../server/state/cluster/member.ts";
-import { writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import {
-  ConfChangeTransition,
-  ConfChangeType,
-  EntryType,
-  type Entry,
-} from "../../../../../../server/lib/proto/raft-message.ts";
-import { entryOfConfChange, leaveJointChange } from "../../../../../../server/consensus/raft/conf-change.ts";
-import { decodeSnapFile, snapFileName } from "../../../../../../server/storage/snapshot/snap-file.ts";
-import { readWal } from "../../../../../../server/storage/wal/wal-contents.ts";
+import { memberJson } from "#/server/state/cluster/member-json.ts";
+import type { Member } from "#/server/state/cluster/member.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { ConfChangeTransition, ConfChangeType, EntryType, type Entry } from "#/server/lib/proto/raft-message.ts";
+import { entryOfConfChange, leaveJointChange } from "#/server/consensus/raft/conf-change.ts";
+import { decodeSnapFile, snapFileName } from "#/server/storage/snapshot/snap-file.ts";
+import { readWal } from "#/server/storage/wal/wal-contents.ts";
 import { ConversionHost, firstEntries, puts, VOTERS } from "./conversion-host.ts";
 
 const LEAVE_JOINT = entryOfConfChange(leaveJointChange);

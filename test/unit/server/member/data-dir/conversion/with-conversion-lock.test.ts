@@ -1,12 +1,12 @@
 import { mkdirSync, readdirSync, rmdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { withConversionLock } from "../../../../../../server/member/data-dir/conversion/with-conversion-lock.ts";
-import { dataFolder, lockPath } from "../../../../../../server/member/data-dir/data-folder.ts";
-import { etcdDatabasePath } from "../../../../../../server/member/data-dir/safeguards/etcd-guard.ts";
-import { nodeDisk } from "../../../../../../server/storage/disk/node-disk.ts";
-import type { DiskLock } from "../../../../../../server/lib/ports/disk.ts";
-import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
+import { withConversionLock } from "#/server/member/data-dir/conversion/with-conversion-lock.ts";
+import { dataFolder, lockPath } from "#/server/member/data-dir/data-folder.ts";
+import { etcdDatabasePath } from "#/server/member/data-dir/safeguards/etcd-guard.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import type { DiskLock } from "#/server/lib/ports/disk.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 test("removing the lock spares the one that a waiting process takes meanwhile", async () => {
   const folder = dataFolder(tempFolder(), undefined);

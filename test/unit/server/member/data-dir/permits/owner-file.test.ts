@@ -1,21 +1,13 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { dataFolder } from "../../../../../../server/member/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { newDataFolder } from "../../../../../../server/member/data-dir/restore/replacement.ts";
-import {
-  formatOwnerFile,
-  parseOwnerFile,
-  type OwnerFile,
-} from "../../../../../../server/member/data-dir/permits/owner-file.ts";
-import {
-  discardData,
-  readVolume,
-  writeOwnerFile,
-} from "../../../../../../server/member/data-dir/permits/volume-files.ts";
-import type { VolumeContents } from "../../../../../../server/member/data-dir/permits/volume-verdict.ts";
-import type { Disk } from "../../../../../../server/lib/ports/disk.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { newDataFolder } from "#/server/member/data-dir/restore/replacement.ts";
+import { formatOwnerFile, parseOwnerFile, type OwnerFile } from "#/server/member/data-dir/permits/owner-file.ts";
+import { discardData, readVolume, writeOwnerFile } from "#/server/member/data-dir/permits/volume-files.ts";
+import type { VolumeContents } from "#/server/member/data-dir/permits/volume-verdict.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 import { JOIN_PERMIT, NEW_PERMIT, PREVIOUS_MEMBER } from "../permit-table.ts";
 import { watchOrder } from "../watch-order.ts";
 

@@ -1,11 +1,6 @@
 import { describe, expect, test } from "vitest";
-import {
-  isSamePermit,
-  parsePermit,
-  parseSignedPermit,
-  permitJson,
-} from "../../../../../../server/member/data-dir/permits/permit.ts";
-import { isSameMember, permittedMember } from "../../../../../../server/member/data-dir/permits/permitted-member.ts";
+import { isSamePermit, parsePermit, parseSignedPermit, permitJson } from "#/server/member/data-dir/permits/permit.ts";
+import { isSameMember, permittedMember } from "#/server/member/data-dir/permits/permitted-member.ts";
 import { ADOPT_PERMIT, JOIN_PERMIT, NEW_PERMIT } from "../permit-table.ts";
 
 /**

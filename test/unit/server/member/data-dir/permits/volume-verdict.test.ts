@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { validatePermit } from "../../../../../../server/member/data-dir/permits/validate-permit.ts";
+import { validatePermit } from "#/server/member/data-dir/permits/validate-permit.ts";
 import {
   adoptableOwner,
   decideVolumeAction,
   type VolumeContents,
-} from "../../../../../../server/member/data-dir/permits/volume-verdict.ts";
+} from "#/server/member/data-dir/permits/volume-verdict.ts";
 import {
   ADOPT_PERMIT,
   DATA_STATES,

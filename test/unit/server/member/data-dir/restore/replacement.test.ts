@@ -1,15 +1,11 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { expect, test } from "vitest";
-import { nodeDisk } from "../../../../../../server/storage/disk/node-disk.ts";
-import type { Disk } from "../../../../../../server/lib/ports/disk.ts";
-import { dataFolder } from "../../../../../../server/member/data-dir/data-folder.ts";
-import {
-  discardReplacedData,
-  finishReplacement,
-  replaceData,
-} from "../../../../../../server/member/data-dir/restore/replacement.ts";
-import { tempFolder } from "../../../../../support/harness/temp-folder.ts";
+import { nodeDisk } from "#/server/storage/disk/node-disk.ts";
+import type { Disk } from "#/server/lib/ports/disk.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { discardReplacedData, finishReplacement, replaceData } from "#/server/member/data-dir/restore/replacement.ts";
+import { tempFolder } from "#/test/support/harness/temp-folder.ts";
 
 function write(folder: string, names: readonly string[], content: string): void {
   for (const name of names) {

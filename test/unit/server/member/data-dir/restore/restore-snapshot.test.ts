@@ -1,22 +1,18 @@
 import { describe, expect, test } from "vitest";
-import { seededRandom } from "../../../../../../server/lib/base/prng.ts";
-import { CLUSTER, META } from "../../../../../../server/storage/backend/buckets.ts";
-import { dataFolder } from "../../../../../../server/member/data-dir/data-folder.ts";
-import { readKeptCompatibility } from "../../../../../../server/member/data-dir/conversion/kept-compatibility.ts";
-import { checkDataFolder } from "../../../../../../server/member/data-dir/prepare-data-folder.ts";
-import {
-  checkRestoreTarget,
-  restoreRows,
-  restoreSnapshot,
-} from "../../../../../../server/member/data-dir/restore/restore-snapshot.ts";
-import { writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { makeDurableFolder } from "../../../../../../server/storage/disk/durable-folder.ts";
-import { inspectData } from "../../../../../../server/member/data-dir/safeguards/inspect-data.ts";
-import { hashFilePrefix } from "../../../../../../server/storage/snapshot/snapshot-file.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
-import { ETCD_BUCKETS, metaRows, putRow, slicesOf } from "../../../../../support/storage/snapshot-rows.ts";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
-import { appendTrailer, writeDatabase } from "../../../../../support/storage/write-database.ts";
+import { seededRandom } from "#/server/lib/base/prng.ts";
+import { CLUSTER, META } from "#/server/storage/backend/buckets.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { readKeptCompatibility } from "#/server/member/data-dir/conversion/kept-compatibility.ts";
+import { checkDataFolder } from "#/server/member/data-dir/prepare-data-folder.ts";
+import { checkRestoreTarget, restoreRows, restoreSnapshot } from "#/server/member/data-dir/restore/restore-snapshot.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { makeDurableFolder } from "#/server/storage/disk/durable-folder.ts";
+import { inspectData } from "#/server/member/data-dir/safeguards/inspect-data.ts";
+import { hashFilePrefix } from "#/server/storage/snapshot/snapshot-file.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
+import { ETCD_BUCKETS, metaRows, putRow, slicesOf } from "#/test/support/storage/snapshot-rows.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
+import { appendTrailer, writeDatabase } from "#/test/support/storage/write-database.ts";
 import { restoreTarget, valuesOf } from "../stopped-member.ts";
 import { watchOrder } from "../watch-order.ts";
 

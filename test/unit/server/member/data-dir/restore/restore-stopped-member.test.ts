@@ -1,19 +1,14 @@
 import { basename } from "node:path";
 import { expect, test } from "vitest";
-import {
-  bucketKey,
-  bucketRange,
-  PRIVATE_BUCKET,
-  PRIVATE_ROWS,
-} from "../../../../../../server/storage/backend/buckets.ts";
-import { uint64Bytes } from "../../../../../../server/storage/backend/uint64.ts";
-import { readSmallFile, writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { readStoppedMember } from "../../../../../../server/member/data-dir/restore/read-stopped-member.ts";
-import { restoreStoppedMember } from "../../../../../../server/member/data-dir/restore/restore-stopped-member.ts";
-import { etcdDatabasePath } from "../../../../../../server/member/data-dir/safeguards/etcd-guard.ts";
-import { salvage } from "../../../../../../server/member/data-dir/salvage/salvage.ts";
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
+import { bucketKey, bucketRange, PRIVATE_BUCKET, PRIVATE_ROWS } from "#/server/storage/backend/buckets.ts";
+import { uint64Bytes } from "#/server/storage/backend/uint64.ts";
+import { readSmallFile, writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { readStoppedMember } from "#/server/member/data-dir/restore/read-stopped-member.ts";
+import { restoreStoppedMember } from "#/server/member/data-dir/restore/restore-stopped-member.ts";
+import { etcdDatabasePath } from "#/server/member/data-dir/safeguards/etcd-guard.ts";
+import { salvage } from "#/server/member/data-dir/salvage/salvage.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { damagedMember } from "../salvage/damaged-member.ts";
 import {
   grant,

@@ -5,8 +5,8 @@ import {
   type DataSurvey,
   type FoundLog,
   type FoundStore,
-} from "../../../../../../server/member/data-dir/safeguards/data-verdict.ts";
-import type { LogIdentity } from "../../../../../../server/member/data-dir/safeguards/identity-marker.ts";
+} from "#/server/member/data-dir/safeguards/data-verdict.ts";
+import type { LogIdentity } from "#/server/member/data-dir/safeguards/identity-marker.ts";
 
 const identity: LogIdentity = { selfId: 1n, clusterId: 2n, logId: 3n };
 const contents: FoundLog["contents"] = {

@@ -1,12 +1,9 @@
 import { expect, test } from "vitest";
-import { dataFolder } from "../../../../../../server/member/data-dir/data-folder.ts";
-import { prepareDataFolder } from "../../../../../../server/member/data-dir/prepare-data-folder.ts";
-import {
-  DivergenceMarker,
-  hasDivergenceMarker,
-} from "../../../../../../server/member/data-dir/safeguards/divergence-marker.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { prepareDataFolder } from "#/server/member/data-dir/prepare-data-folder.ts";
+import { DivergenceMarker, hasDivergenceMarker } from "#/server/member/data-dir/safeguards/divergence-marker.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 test("a divergence that cannot be written is logged, and the next calls record and clear it durably", async () => {
   const [disk, folder, warnings] = [new SimulatedDisk(), dataFolder("/data", undefined), []];

@@ -1,12 +1,9 @@
 import { expect, test } from "vitest";
-import { dataFolder } from "../../../../../../server/member/data-dir/data-folder.ts";
-import { prepareDataFolder } from "../../../../../../server/member/data-dir/prepare-data-folder.ts";
-import {
-  checkForceNewCluster,
-  recordForceNewCluster,
-} from "../../../../../../server/member/data-dir/safeguards/force-guard.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { prepareDataFolder } from "#/server/member/data-dir/prepare-data-folder.ts";
+import { checkForceNewCluster, recordForceNewCluster } from "#/server/member/data-dir/safeguards/force-guard.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const folder = dataFolder("/data", undefined);
 const PLAN = { clusterId: 9n, others: [{ id: 0xbn, peerUrls: ["b1", "b2"] }], lastKeptEntry: { index: 10, term: 3 } };

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { NewerFormatError } from "../../../../../../server/member/data-dir/data-folder-error.ts";
-import { writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { readStoreIdentity } from "../../../../../../server/member/data-dir/safeguards/identity-marker.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { NewerFormatError } from "#/server/member/data-dir/data-folder-error.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { readStoreIdentity } from "#/server/member/data-dir/safeguards/identity-marker.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const FIELDS = { format: 1, memberId: "a", clusterId: "b", log: "c", origin: "o", bornAt: 7, walFolder: "/wal" };
 

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { dataFolder } from "../../../../../../server/member/data-dir/data-folder.ts";
-import { writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { inspectData, rejectForeignData } from "../../../../../../server/member/data-dir/safeguards/inspect-data.ts";
-import { Wal } from "../../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { dataFolder } from "#/server/member/data-dir/data-folder.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { inspectData, rejectForeignData } from "#/server/member/data-dir/safeguards/inspect-data.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 import { stoppedMember } from "../stopped-member.ts";
 
 const NEW_FOLDER = dataFolder("/new", "/wal");

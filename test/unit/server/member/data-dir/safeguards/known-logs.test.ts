@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { readSmallFile, writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { KnownLogs, MAX_REMOVED_LOGS } from "../../../../../../server/member/data-dir/safeguards/known-logs.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { readSmallFile, writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { KnownLogs, MAX_REMOVED_LOGS } from "#/server/member/data-dir/safeguards/known-logs.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 const settle = () => new Promise(setImmediate);
 const recordOf = (logs, id) => [logs.logId(id), logs.bootstrapLogId(id), logs.appliedIndex(id)];

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { NO_NODE } from "../../../../../../server/lib/base/ids.ts";
-import { RemovalMarker } from "../../../../../../server/member/data-dir/safeguards/removal-marker.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { NO_NODE } from "#/server/lib/base/ids.ts";
+import { RemovalMarker } from "#/server/member/data-dir/safeguards/removal-marker.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 
 /**
  * A host whose data directory is used by successive processes, with a power cut before each start. The directory can

@@ -1,12 +1,12 @@
-import { KEY_PREFIX } from "../../../../../../server/storage/backend/buckets.ts";
-import { overlaps } from "../../../../../../server/storage/backend/damaged-rows.ts";
-import { decodeRevision, rowKey } from "../../../../../../server/storage/backend/revision.ts";
-import { encodePointer } from "../../../../../../server/storage/backend/value-pointer.ts";
-import { crc32c } from "../../../../../../server/lib/base/crc32c.ts";
-import { salvage } from "../../../../../../server/member/data-dir/salvage/salvage.ts";
-import { findStoppedMember } from "../../../../../../server/member/data-dir/stopped-member/stopped-member.ts";
-import { readSurvivingRecords } from "../../../../../../server/storage/value-files/read-surviving-records.ts";
-import { parseValueFileName } from "../../../../../../server/storage/value-files/value-file-options.ts";
+import { KEY_PREFIX } from "#/server/storage/backend/buckets.ts";
+import { overlaps } from "#/server/storage/backend/damaged-rows.ts";
+import { decodeRevision, rowKey } from "#/server/storage/backend/revision.ts";
+import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
+import { crc32c } from "#/server/lib/base/crc32c.ts";
+import { salvage } from "#/server/member/data-dir/salvage/salvage.ts";
+import { findStoppedMember } from "#/server/member/data-dir/stopped-member/stopped-member.ts";
+import { readSurvivingRecords } from "#/server/storage/value-files/read-surviving-records.ts";
+import { parseValueFileName } from "#/server/storage/value-files/value-file-options.ts";
 import { CountingStore, restoreTarget, stoppedMember, valuesOf } from "../stopped-member.ts";
 
 export const BUMP = 1000;

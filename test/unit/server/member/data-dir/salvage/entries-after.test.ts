@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { entriesAfter } from "../../../../../../server/member/data-dir/salvage/entries-after.ts";
-import { Wal } from "../../../../../../server/storage/wal/wal.ts";
-import { SimulatedDisk } from "../../../../../support/storage/simulated-disk.ts";
+import { entriesAfter } from "#/server/member/data-dir/salvage/entries-after.ts";
+import { Wal } from "#/server/storage/wal/wal.ts";
+import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 import { puts, VOTERS } from "../conversion/conversion-host.ts";
 
 /** Reads from a WAL that has entries 1 to 4 of term 2, and then the append `last`. */

@@ -1,8 +1,8 @@
 import { expect } from "vitest";
-import { bucketKey } from "../../../../../../server/storage/backend/buckets.ts";
-import { ConfChangeTransition, ConfChangeType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { entryOfConfChange } from "../../../../../../server/consensus/raft/conf-change.ts";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
+import { bucketKey } from "#/server/storage/backend/buckets.ts";
+import { ConfChangeTransition, ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import { entryOfConfChange } from "#/server/consensus/raft/conf-change.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { put } from "../stopped-member.ts";
 import { damagedMember, salvageMember, spoilValue } from "./damaged-member.ts";
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { EMPTY_ORIGIN } from "../../../../../../server/member/data-dir/safeguards/data-origin.ts";
-import { EntryType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
+import { EMPTY_ORIGIN } from "#/server/member/data-dir/safeguards/data-origin.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { CountingStore, grant, hasValue, put, remove, revoke, txn } from "../stopped-member.ts";
 import { damagedMember, erase, revisions, salvageMember, spoilValue } from "./damaged-member.ts";
 import { ADD_USER, addLearner, ALL_VALUES, expectOutcome, HISTORY, inBucket, onRead, salvaged } from "./outcomes.ts";

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { EMPTY_ORIGIN } from "../../../../../../server/member/data-dir/safeguards/data-origin.ts";
-import { text } from "../../../../../support/storage/test-machine.ts";
+import { EMPTY_ORIGIN } from "#/server/member/data-dir/safeguards/data-origin.ts";
+import { text } from "#/test/support/storage/test-machine.ts";
 import { compact, grant, hasValue, put, remove, revoke, SAVE_INDEX, txn } from "../stopped-member.ts";
 import { damagedMember, erase, flipKey, revisions, salvageMember, spoilValue } from "./damaged-member.ts";
 

@@ -1,14 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { bucketKey, bucketRange, KEY_PREFIX, META } from "../../../../../../server/storage/backend/buckets.ts";
-import { storeFolder } from "../../../../../../server/member/data-dir/store/store-folders.ts";
-import { writeDurableFile } from "../../../../../../server/storage/disk/durable-file.ts";
-import { EMPTY_ORIGIN } from "../../../../../../server/member/data-dir/safeguards/data-origin.ts";
-import {
-  readStoreIdentity,
-  writeLogIdentity,
-} from "../../../../../../server/member/data-dir/safeguards/identity-marker.ts";
-import { DamageError } from "../../../../../../server/lib/ports/damage-error.ts";
-import { bytes } from "../../../../../support/storage/test-machine.ts";
+import { bucketKey, bucketRange, KEY_PREFIX, META } from "#/server/storage/backend/buckets.ts";
+import { storeFolder } from "#/server/member/data-dir/store/store-folders.ts";
+import { writeDurableFile } from "#/server/storage/disk/durable-file.ts";
+import { EMPTY_ORIGIN } from "#/server/member/data-dir/safeguards/data-origin.ts";
+import { readStoreIdentity, writeLogIdentity } from "#/server/member/data-dir/safeguards/identity-marker.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import { bytes } from "#/test/support/storage/test-machine.ts";
 import { compact, CountingStore, grant, MEMBER, put, remove, SAVE_INDEX, txn } from "../stopped-member.ts";
 import {
   damagedMember,

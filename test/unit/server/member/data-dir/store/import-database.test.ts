@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { importDatabase } from "../../../../../../server/member/data-dir/store/import-database.ts";
-import { putRow } from "../../../../../support/storage/snapshot-rows.ts";
+import { importDatabase } from "#/server/member/data-dir/store/import-database.ts";
+import { putRow } from "#/test/support/storage/snapshot-rows.ts";
 
 async function* batches() {
   for (const main of [2, 3]) {

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { StateMachine } from "../../../../../../server/state/apply/state-machine.ts";
-import { KEY_PREFIX } from "../../../../../../server/storage/backend/buckets.ts";
-import { saveFirstIndex } from "../../../../../../server/member/data-dir/store/index-pages.ts";
-import { loadStore } from "../../../../../../server/member/data-dir/store/load-store.ts";
-import { readSavedIndexHeader } from "../../../../../../server/storage/backend/saved-index.ts";
-import { MACHINE_OPTIONS, TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { StateMachine } from "#/server/state/apply/state-machine.ts";
+import { KEY_PREFIX } from "#/server/storage/backend/buckets.ts";
+import { saveFirstIndex } from "#/server/member/data-dir/store/index-pages.ts";
+import { loadStore } from "#/server/member/data-dir/store/load-store.ts";
+import { readSavedIndexHeader } from "#/server/storage/backend/saved-index.ts";
+import { MACHINE_OPTIONS, TestMachine } from "#/test/support/storage/test-machine.ts";
 import { grant, put, remove, storeWith } from "../stopped-member.ts";
 
 test("the first start after an import gets its keys and leases from a synced index, and needs no record", async () => {

@@ -1,13 +1,10 @@
 import { expect, test } from "vitest";
-import {
-  DivergenceError,
-  ApplyFailureCheck,
-} from "../../../../../../server/member/tasks/integrity/apply-failure-check.ts";
-import type { Replica } from "../../../../../../server/member/data-dir/replica.ts";
-import type { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import type { EntryOutcome, PeerCalls } from "../../../../../../server/lib/ports/network.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
+import { DivergenceError, ApplyFailureCheck } from "#/server/member/tasks/integrity/apply-failure-check.ts";
+import type { Replica } from "#/server/member/data-dir/replica.ts";
+import type { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import type { EntryOutcome, PeerCalls } from "#/server/lib/ports/network.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 
 const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 

@@ -1,18 +1,18 @@
 import { describe, expect, test, vi } from "vitest";
-import { DomainError } from "../../../../../../server/lib/base/domain-error.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
 import {
   CorruptionCheck,
   CorruptionError,
   type CorruptionCheckOptions,
-} from "../../../../../../server/member/tasks/integrity/corruption-check.ts";
-import type { Hashing } from "../../../../../../server/member/tasks/integrity/hashing.ts";
-import { TestLeadership } from "../../../../../support/members/test-leadership.ts";
-import type { Command } from "../../../../../../server/member/tasks/command.ts";
-import type { Logger } from "../../../../../../server/lib/ports/logger.ts";
-import { PeerCallError } from "../../../../../../server/lib/ports/peer-call-error.ts";
-import type { PeerCalls, PeerHashKv } from "../../../../../../server/lib/ports/network.ts";
-import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+} from "#/server/member/tasks/integrity/corruption-check.ts";
+import type { Hashing } from "#/server/member/tasks/integrity/hashing.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import type { Command } from "#/server/member/tasks/command.ts";
+import type { Logger } from "#/server/lib/ports/logger.ts";
+import { PeerCallError } from "#/server/lib/ports/peer-call-error.ts";
+import type { PeerCalls, PeerHashKv } from "#/server/lib/ports/network.ts";
+import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const SELF = 1n;
 const INTERVAL_MS = 60_000;

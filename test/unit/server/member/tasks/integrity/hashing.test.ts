@@ -1,19 +1,19 @@
 import { expect, test } from "vitest";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { ScanAbortedError } from "../../../../../../server/storage/backend/scan-aborted-error.ts";
-import type { CompactionJob } from "../../../../../../server/state/mvcc/mvcc.ts";
-import type { HashKvResult } from "../../../../../../server/state/mvcc/hash.ts";
-import { Hashing, type HashingOptions } from "../../../../../../server/member/tasks/integrity/hashing.ts";
-import { Pins } from "../../../../../../server/lib/base/pins.ts";
-import { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import { SLICED_WORK } from "../../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../../server/lib/scheduling/work-queue.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
-import { StoreMachine } from "../../../storage/value-files/store-machine.ts";
-import { bucketRange } from "../../../../../../server/storage/backend/buckets.ts";
-import { forEachRow } from "../../../../../../server/storage/backend/read-ahead.ts";
-import { HashKv, KeepSet } from "../../../../../../server/state/mvcc/hash.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { ScanAbortedError } from "#/server/storage/backend/scan-aborted-error.ts";
+import type { CompactionJob } from "#/server/state/mvcc/mvcc.ts";
+import type { HashKvResult } from "#/server/state/mvcc/hash.ts";
+import { Hashing, type HashingOptions } from "#/server/member/tasks/integrity/hashing.ts";
+import { Pins } from "#/server/lib/base/pins.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { StoreMachine } from "#/test/unit/server/storage/value-files/store-machine.ts";
+import { bucketRange } from "#/server/storage/backend/buckets.ts";
+import { forEachRow } from "#/server/storage/backend/read-ahead.ts";
+import { HashKv, KeepSet } from "#/server/state/mvcc/hash.ts";
 
 const nextIteration = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 

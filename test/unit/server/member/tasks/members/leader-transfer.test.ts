@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { TestLeadership } from "../../../../../support/members/test-leadership.ts";
-import { LeaderTransfer } from "../../../../../../server/member/tasks/members/leader-transfer.ts";
-import type { Member } from "../../../../../../server/state/cluster/member.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { LeaderTransfer } from "#/server/member/tasks/members/leader-transfer.ts";
+import type { Member } from "#/server/state/cluster/member.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const SELF = 1n;
 

@@ -1,14 +1,14 @@
 import { describe, expect, test, vi } from "vitest";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { memberJson } from "../../../../../../server/state/cluster/member-json.ts";
-import { TestLeadership } from "../../../../../support/members/test-leadership.ts";
-import { ConfChangeQueue } from "../../../../../../server/member/tasks/members/conf-change-queue.ts";
-import { MemberChanges } from "../../../../../../server/member/tasks/members/member-changes.ts";
-import { INTERNAL_CONTEXT } from "../../../../../../server/member/tasks/proposals.ts";
-import type { Log, MemberProgress, ClusterProgress } from "../../../../../../server/lib/ports/log.ts";
-import { ConfChangeType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { memberJson } from "#/server/state/cluster/member-json.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { ConfChangeQueue } from "#/server/member/tasks/members/conf-change-queue.ts";
+import { MemberChanges } from "#/server/member/tasks/members/member-changes.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
+import type { Log, MemberProgress, ClusterProgress } from "#/server/lib/ports/log.ts";
+import { ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

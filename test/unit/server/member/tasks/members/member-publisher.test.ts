@@ -1,7 +1,7 @@
 import { expect, test, vi } from "vitest";
-import { MemberPublisher } from "../../../../../../server/member/tasks/members/member-publisher.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
+import { MemberPublisher } from "#/server/member/tasks/members/member-publisher.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 
 const OWN_ATTRIBUTES = { name: "m1", clientUrls: ["http://m1:2379"] };
 

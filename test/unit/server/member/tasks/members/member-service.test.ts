@@ -1,11 +1,11 @@
 import { describe, expect, test, vi } from "vitest";
-import { DomainError } from "../../../../../../server/lib/base/domain-error.ts";
-import { PeerCallError } from "../../../../../../server/lib/ports/peer-call-error.ts";
-import { MemberService } from "../../../../../../server/member/tasks/members/member-service.ts";
-import { NodeStats } from "../../../../../../server/member/tasks/node-stats.ts";
-import { INTERNAL_CONTEXT } from "../../../../../../server/member/tasks/proposals.ts";
-import { TestLeadership } from "../../../../../support/members/test-leadership.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { PeerCallError } from "#/server/lib/ports/peer-call-error.ts";
+import { MemberService } from "#/server/member/tasks/members/member-service.ts";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const memberOf = (id, fields = {}) => ({ id, peerUrls: [`m${id}`], isLearner: false, ...fields });
 const fault = (name) => new DomainError(name);

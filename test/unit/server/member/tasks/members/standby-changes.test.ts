@@ -1,9 +1,9 @@
 import { describe, expect, test, vi } from "vitest";
-import { DomainError } from "../../../../../../server/lib/base/domain-error.ts";
-import { ConfChangeType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { StandbyChanges } from "../../../../../../server/member/tasks/members/standby-changes.ts";
-import { INTERNAL_CONTEXT } from "../../../../../../server/member/tasks/proposals.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { ConfChangeType } from "#/server/lib/proto/raft-message.ts";
+import { StandbyChanges } from "#/server/member/tasks/members/standby-changes.ts";
+import { INTERNAL_CONTEXT } from "#/server/member/tasks/proposals.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const memberOf = (id, name, isStandby = false) => ({ id, name, peerUrls: [`m${id}`], isLearner: isStandby, isStandby });
 const VOTERS = [memberOf(1n, "self"), memberOf(2n, "voter")];

@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { AppliedIndex } from "../../../../../../server/member/tasks/applied-index.ts";
-import { LogCompactor } from "../../../../../../server/consensus/driver/log-compactor.ts";
-import { LocalSnapshotter } from "../../../../../../server/member/tasks/snapshots/local-snapshotter.ts";
-import { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import { EntryType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { MemoryStorage } from "../../../../../../server/consensus/raft/memory-storage.ts";
-import type { Wal, WalAppend } from "../../../../../../server/storage/wal/wal.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { LogCompactor } from "#/server/consensus/driver/log-compactor.ts";
+import { LocalSnapshotter } from "#/server/member/tasks/snapshots/local-snapshotter.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { MemoryStorage } from "#/server/consensus/raft/memory-storage.ts";
+import type { Wal, WalAppend } from "#/server/storage/wal/wal.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { reclaimAhead } from "../../../../../../server/member/tasks/snapshots/reclaim-ahead.ts";
+import { reclaimAhead } from "#/server/member/tasks/snapshots/reclaim-ahead.ts";
 
 const MIB = 1024 * 1024;
 

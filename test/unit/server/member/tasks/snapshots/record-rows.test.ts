@@ -1,10 +1,10 @@
 import { expect, test, vi } from "vitest";
-import { decodeRevision, rowKey } from "../../../../../../server/storage/backend/revision.ts";
-import { DamageError } from "../../../../../../server/lib/ports/damage-error.ts";
-import { RecordRows } from "../../../../../../server/member/tasks/snapshots/record-rows.ts";
-import { SLICED_WORK } from "../../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../../server/lib/scheduling/work-queue.ts";
-import { recordSource, withUnreadableRecords } from "../../../../../support/storage/unreadable-records.ts";
+import { decodeRevision, rowKey } from "#/server/storage/backend/revision.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import { RecordRows } from "#/server/member/tasks/snapshots/record-rows.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { recordSource, withUnreadableRecords } from "#/test/support/storage/unreadable-records.ts";
 import { WatchedStore } from "../store/watched-store.ts";
 
 /** The store has the revisions 2 to 4. Revision 3 is unreadable, and a peer has it. */

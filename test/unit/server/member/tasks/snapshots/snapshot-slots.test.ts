@@ -1,6 +1,6 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { SnapshotSlots } from "../../../../../../server/member/tasks/snapshots/snapshot-slots.ts";
+import { SnapshotSlots } from "#/server/member/tasks/snapshots/snapshot-slots.ts";
 
 /**
  * Requests the given number of slots for each connection, and then releases `releaseCount` slots, oldest first. Returns

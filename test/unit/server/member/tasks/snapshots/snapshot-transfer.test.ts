@@ -1,16 +1,13 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { ScanAbortedError } from "../../../../../../server/storage/backend/scan-aborted-error.ts";
-import { DomainError } from "../../../../../../server/lib/base/domain-error.ts";
-import {
-  SnapshotTransfer,
-  type SnapshotTransferOptions,
-} from "../../../../../../server/member/tasks/snapshots/snapshot-transfer.ts";
-import { DamageError } from "../../../../../../server/lib/ports/damage-error.ts";
-import { DiskError } from "../../../../../../server/lib/ports/disk-error.ts";
-import { AppliedIndex } from "../../../../../../server/member/tasks/applied-index.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { ScanAbortedError } from "#/server/storage/backend/scan-aborted-error.ts";
+import { DomainError } from "#/server/lib/base/domain-error.ts";
+import { SnapshotTransfer, type SnapshotTransferOptions } from "#/server/member/tasks/snapshots/snapshot-transfer.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { AppliedIndex } from "#/server/member/tasks/applied-index.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 function createTransfer(take: () => Promise<never>): SnapshotTransfer {
   return new SnapshotTransfer({ state: { snapshots: { take } } } as unknown as SnapshotTransferOptions);

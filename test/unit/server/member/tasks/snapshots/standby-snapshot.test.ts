@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { SnapshotTransfer } from "../../../../../../server/member/tasks/snapshots/snapshot-transfer.ts";
+import { SnapshotTransfer } from "#/server/member/tasks/snapshots/snapshot-transfer.ts";
 
 test.each([
   [true, 0.79, 0],

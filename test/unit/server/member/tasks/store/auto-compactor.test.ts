@@ -1,13 +1,13 @@
 import { describe, expect, test, vi } from "vitest";
-import { AutoCompactor, type AutoCompaction } from "../../../../../../server/member/tasks/store/auto-compactor.ts";
-import type { IndexMemory } from "../../../../../../server/state/apply/index-memory.ts";
-import { Quota } from "../../../../../../server/state/apply/quota.ts";
-import { SizeAccounting } from "../../../../../../server/storage/backend/size-accounting.ts";
-import { AlarmType } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { TestLeadership } from "../../../../../support/members/test-leadership.ts";
-import type { Command } from "../../../../../../server/member/tasks/command.ts";
-import type { Replica } from "../../../../../../server/member/data-dir/replica.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { AutoCompactor, type AutoCompaction } from "#/server/member/tasks/store/auto-compactor.ts";
+import type { IndexMemory } from "#/server/state/apply/index-memory.ts";
+import { Quota } from "#/server/state/apply/quota.ts";
+import { SizeAccounting } from "#/server/storage/backend/size-accounting.ts";
+import { AlarmType } from "#/server/lib/proto/gen/rpc_pb.js";
+import { TestLeadership } from "#/test/support/members/test-leadership.ts";
+import type { Command } from "#/server/member/tasks/command.ts";
+import type { Replica } from "#/server/member/data-dir/replica.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const MINUTE_MS = 60_000;
 const QUOTA_BYTES = 10_000_000;

@@ -1,9 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { rowKey } from "../../../../../../server/storage/backend/revision.ts";
-import { encodeRecord } from "../../../../../../server/state/mvcc/record-codec.ts";
-import { DiskError } from "../../../../../../server/lib/ports/disk-error.ts";
-import { bytes, TestMachine } from "../../../../../support/storage/test-machine.ts";
-import { withUnreadableRecords } from "../../../../../support/storage/unreadable-records.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
+import { encodeRecord } from "#/server/state/mvcc/record-codec.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
+import { withUnreadableRecords } from "#/test/support/storage/unreadable-records.ts";
 import { WatchedStore } from "./watched-store.ts";
 
 const CLOSED = new DiskError("read", "store", new Error("closed"));

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Revision } from "../../../../../../server/lib/base/ids.ts";
-import { Event_EventType as EventType, type Event } from "../../../../../../server/lib/proto/gen/kv_pb.js";
-import type { WatchSink } from "../../../../../../server/member/tasks/store/watch-sink.ts";
-import type { WatchHandle } from "../../../../../../server/member/tasks/store/watchers.ts";
-import { bytes, text } from "../../../../../support/storage/test-machine.ts";
+import type { Revision } from "#/server/lib/base/ids.ts";
+import { Event_EventType as EventType, type Event } from "#/server/lib/proto/gen/kv_pb.js";
+import type { WatchSink } from "#/server/member/tasks/store/watch-sink.ts";
+import type { WatchHandle } from "#/server/member/tasks/store/watchers.ts";
+import { bytes, text } from "#/test/support/storage/test-machine.ts";
 import { WatchedStore } from "./watched-store.ts";
-import { searchSize } from "../../../../../support/harness/test-seed.ts";
+import { searchSize } from "#/test/support/harness/test-seed.ts";
 
 const AGENTS = 2000;
 const REVISIONS = 6000;

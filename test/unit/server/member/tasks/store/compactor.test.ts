@@ -1,16 +1,16 @@
 import { expect, test, vi } from "vitest";
-import { usableSavedIndex } from "../../../../../../server/storage/backend/saved-index.ts";
-import { NO_KNOWN_DAMAGE } from "../../../../../../server/lib/ports/known-damage.ts";
-import { IndexSaver } from "../../../../../../server/member/tasks/store/index-saver.ts";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { Compactor } from "../../../../../../server/member/tasks/store/compactor.ts";
-import { Hashing } from "../../../../../../server/member/tasks/integrity/hashing.ts";
-import { Pins } from "../../../../../../server/lib/base/pins.ts";
-import { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import { SLICED_WORK } from "../../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../../server/lib/scheduling/work-queue.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { usableSavedIndex } from "#/server/storage/backend/saved-index.ts";
+import { NO_KNOWN_DAMAGE } from "#/server/lib/ports/known-damage.ts";
+import { IndexSaver } from "#/server/member/tasks/store/index-saver.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { Compactor } from "#/server/member/tasks/store/compactor.ts";
+import { Hashing } from "#/server/member/tasks/integrity/hashing.ts";
+import { Pins } from "#/server/lib/base/pins.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -1,12 +1,12 @@
 import { expect, test, vi } from "vitest";
-import { DiskError } from "../../../../../../server/lib/ports/disk-error.ts";
-import { Defragmenter } from "../../../../../../server/member/tasks/store/defragmenter.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
-import { NodeStats } from "../../../../../../server/member/tasks/node-stats.ts";
-import { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { Defragmenter } from "#/server/member/tasks/store/defragmenter.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { NodeStats } from "#/server/member/tasks/node-stats.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 
 const STORE_CLOSED_ERROR = new DiskError("compact", "store", new Error("the store is closed"));
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { RESPONSE_UNITS } from "../../../../../../server/lib/base/pace.ts";
-import { HeldEvents } from "../../../../../../server/member/tasks/store/held-events.ts";
+import { RESPONSE_UNITS } from "#/server/lib/base/pace.ts";
+import { HeldEvents } from "#/server/member/tasks/store/held-events.ts";
 
 const MIB = 1024 * 1024;
 

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { usableSavedIndex } from "../../../../../../server/storage/backend/saved-index.ts";
-import { IndexSaver } from "../../../../../../server/member/tasks/store/index-saver.ts";
-import { SLICED_WORK } from "../../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../../server/lib/scheduling/work-queue.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
+import { usableSavedIndex } from "#/server/storage/backend/saved-index.ts";
+import { IndexSaver } from "#/server/member/tasks/store/index-saver.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 import { WatchedStore } from "./watched-store.ts";
 
 /** Sets up a member at revision 3, whose index is too small to be saved unless a record is unreadable. */

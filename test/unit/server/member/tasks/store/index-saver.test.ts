@@ -1,25 +1,25 @@
 import { expect, test, vi } from "vitest";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { ALL_BUCKETS } from "../../../../../../server/storage/backend/buckets.ts";
-import { must } from "../../../../../../server/lib/base/assert.ts";
-import { seededRandom, type Random } from "../../../../../../server/lib/base/prng.ts";
-import { StateMachine } from "../../../../../../server/state/apply/state-machine.ts";
-import { IndexSaver } from "../../../../../../server/member/tasks/store/index-saver.ts";
-import { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import { SLICED_WORK } from "../../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../../server/lib/scheduling/work-queue.ts";
-import { loadStore } from "../../../../../../server/member/data-dir/store/load-store.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { ALL_BUCKETS } from "#/server/storage/backend/buckets.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
+import { StateMachine } from "#/server/state/apply/state-machine.ts";
+import { IndexSaver } from "#/server/member/tasks/store/index-saver.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { loadStore } from "#/server/member/data-dir/store/load-store.ts";
 import {
   pageKey,
   readSavedIndexHeader,
   usableSavedIndex,
   type SavedIndexHeader,
-} from "../../../../../../server/storage/backend/saved-index.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
-import { MACHINE_OPTIONS, TestMachine } from "../../../../../support/storage/test-machine.ts";
-import { NO_KNOWN_DAMAGE } from "../../../../../../server/lib/ports/known-damage.ts";
-import { DamageError } from "../../../../../../server/lib/ports/damage-error.ts";
+} from "#/server/storage/backend/saved-index.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
+import { MACHINE_OPTIONS, TestMachine } from "#/test/support/storage/test-machine.ts";
+import { NO_KNOWN_DAMAGE } from "#/server/lib/ports/known-damage.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 const LEASES = [5n, 6n];

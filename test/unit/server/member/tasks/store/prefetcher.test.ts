@@ -1,11 +1,11 @@
 import { create, toBinary } from "@bufbuild/protobuf";
 import { expect, test, vi } from "vitest";
-import { DamageError } from "../../../../../../server/lib/ports/damage-error.ts";
-import { InternalRaftRequestSchema } from "../../../../../../server/lib/proto/gen/raft_internal_pb.js";
-import { Compare_CompareTarget as Target } from "../../../../../../server/lib/proto/gen/rpc_pb.js";
-import { EntryType } from "../../../../../../server/lib/proto/raft-message.ts";
-import { Prefetcher } from "../../../../../../server/member/tasks/store/prefetcher.ts";
-import { bytes, TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { DamageError } from "#/server/lib/ports/damage-error.ts";
+import { InternalRaftRequestSchema } from "#/server/lib/proto/gen/raft_internal_pb.js";
+import { Compare_CompareTarget as Target } from "#/server/lib/proto/gen/rpc_pb.js";
+import { EntryType } from "#/server/lib/proto/raft-message.ts";
+import { Prefetcher } from "#/server/member/tasks/store/prefetcher.ts";
+import { bytes, TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const compare = (key, fields = {}) => ({ txn: { compare: [{ key: bytes(key), target: Target.VALUE, ...fields }] } });
 const padded = (key, length) => compare(key, { targetUnion: { case: "value", value: new Uint8Array(length) } });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { rowKey } from "../../../../../../server/storage/backend/revision.ts";
-import { RecordFetcher } from "../../../../../../server/member/tasks/store/record-fetcher.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
+import { RecordFetcher } from "#/server/member/tasks/store/record-fetcher.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 /** Returns a store in which each row's value is its key. It records the size of each lookup. */
 function echoStore() {

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, test } from "vitest";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import type { StoreOperation } from "../../../../../../server/storage/backend/store.ts";
-import type { Replica } from "../../../../../../server/member/data-dir/replica.ts";
-import { storeLimits } from "../../../../../../server/lib/memory/limits.ts";
-import { flushLimits } from "../../../../../../server/member/tasks/store/flush-limits.ts";
-import { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import { DiskError } from "../../../../../../server/lib/ports/disk-error.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import type { StoreOperation } from "#/server/storage/backend/store.ts";
+import type { Replica } from "#/server/member/data-dir/replica.ts";
+import { storeLimits } from "#/server/lib/memory/limits.ts";
+import { flushLimits } from "#/server/member/tasks/store/flush-limits.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { DiskError } from "#/server/lib/ports/disk-error.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
 
 const confState = { voters: [1n], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

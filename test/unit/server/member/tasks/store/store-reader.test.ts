@@ -1,14 +1,14 @@
 import { setImmediate as nextIteration } from "node:timers/promises";
 import { expect, test, vi } from "vitest";
-import { Pins } from "../../../../../../server/lib/base/pins.ts";
-import type { Fetching } from "../../../../../../server/state/mvcc/fetching.ts";
-import { RecordFetcher } from "../../../../../../server/member/tasks/store/record-fetcher.ts";
-import { MAX_PINNED_WAIT_MS, StoreReader } from "../../../../../../server/member/tasks/store/store-reader.ts";
-import { SLICED_WORK } from "../../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../../server/lib/scheduling/work-queue.ts";
-import type { Replica } from "../../../../../../server/member/data-dir/replica.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { MB, testMemory } from "../../../lib/memory/test-memory.ts";
+import { Pins } from "#/server/lib/base/pins.ts";
+import type { Fetching } from "#/server/state/mvcc/fetching.ts";
+import { RecordFetcher } from "#/server/member/tasks/store/record-fetcher.ts";
+import { MAX_PINNED_WAIT_MS, StoreReader } from "#/server/member/tasks/store/store-reader.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import type { Replica } from "#/server/member/data-dir/replica.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { MB, testMemory } from "#/test/unit/server/lib/memory/test-memory.ts";
 
 function setUp() {
   const unpin = vi.fn();

@@ -1,17 +1,17 @@
-import { storeMethods } from "../../../../../../server/storage/backend/store-methods.ts";
-import type { Store } from "../../../../../../server/storage/backend/store.ts";
-import { Pins } from "../../../../../../server/lib/base/pins.ts";
-import type { Replica } from "../../../../../../server/member/data-dir/replica.ts";
-import type { PeerCalls } from "../../../../../../server/lib/ports/network.ts";
-import { PeerCallError } from "../../../../../../server/lib/ports/peer-call-error.ts";
-import { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import { Watchers } from "../../../../../../server/member/tasks/store/watchers.ts";
-import { SLICED_WORK } from "../../../../../../server/lib/scheduling/limits.ts";
-import { WorkQueue } from "../../../../../../server/lib/scheduling/work-queue.ts";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { TestMachine } from "../../../../../support/storage/test-machine.ts";
-import { recordSource } from "../../../../../support/storage/unreadable-records.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
+import { storeMethods } from "#/server/storage/backend/store-methods.ts";
+import type { Store } from "#/server/storage/backend/store.ts";
+import { Pins } from "#/server/lib/base/pins.ts";
+import type { Replica } from "#/server/member/data-dir/replica.ts";
+import type { PeerCalls } from "#/server/lib/ports/network.ts";
+import { PeerCallError } from "#/server/lib/ports/peer-call-error.ts";
+import { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import { Watchers } from "#/server/member/tasks/store/watchers.ts";
+import { SLICED_WORK } from "#/server/lib/scheduling/limits.ts";
+import { WorkQueue } from "#/server/lib/scheduling/work-queue.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { TestMachine } from "#/test/support/storage/test-machine.ts";
+import { recordSource } from "#/test/support/storage/unreadable-records.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
 
 const EMPTY_CONF_STATE = { voters: [], learners: [], votersOutgoing: [], learnersNext: [], autoLeave: false };
 

@@ -1,15 +1,15 @@
 import { beforeEach, describe, expect, test, vi } from "vitest";
-import { MemoryStore } from "../../../../../support/storage/memory-store.ts";
-import { MAX_SCAN_ATTEMPTS, ScanAbortedError } from "../../../../../../server/storage/backend/scan-aborted-error.ts";
-import type { Revision } from "../../../../../../server/lib/base/ids.ts";
-import type { Replica } from "../../../../../../server/member/data-dir/replica.ts";
-import type { StoreFlusher } from "../../../../../../server/member/tasks/store/store-flusher.ts";
-import type { WatchSink } from "../../../../../../server/member/tasks/store/watch-sink.ts";
-import type { Watchers } from "../../../../../../server/member/tasks/store/watchers.ts";
-import type { Event } from "../../../../../../server/lib/proto/gen/kv_pb.js";
-import type { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { bytes, TestMachine, text } from "../../../../../support/storage/test-machine.ts";
-import { withUnreadableRecords } from "../../../../../support/storage/unreadable-records.ts";
+import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import { MAX_SCAN_ATTEMPTS, ScanAbortedError } from "#/server/storage/backend/scan-aborted-error.ts";
+import type { Revision } from "#/server/lib/base/ids.ts";
+import type { Replica } from "#/server/member/data-dir/replica.ts";
+import type { StoreFlusher } from "#/server/member/tasks/store/store-flusher.ts";
+import type { WatchSink } from "#/server/member/tasks/store/watch-sink.ts";
+import type { Watchers } from "#/server/member/tasks/store/watchers.ts";
+import type { Event } from "#/server/lib/proto/gen/kv_pb.js";
+import type { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
+import { withUnreadableRecords } from "#/test/support/storage/unreadable-records.ts";
 import { WatchedStore } from "./watched-store.ts";
 
 /** A receiver of watch events that can be made to apply backpressure. */

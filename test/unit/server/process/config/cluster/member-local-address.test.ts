@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { memberLocalAddress } from "../../../../../../server/process/config/cluster/member-local-address.ts";
+import { memberLocalAddress } from "#/server/process/config/cluster/member-local-address.ts";
 import { loadValid } from "../load.ts";
 
 const GATE = "--feature-gates SetMemberLocalAddr=true";

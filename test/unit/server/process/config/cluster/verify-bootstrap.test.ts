@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { verifyBootstrap } from "../../../../../../server/process/config/cluster/verify-bootstrap.ts";
-import { sameUrlsByAddress } from "../../../../../../server/member/data-dir/bootstrap/same-urls.ts";
-import { ManualClock } from "../../../../../support/time/manual-clock.ts";
-import { silentLogger } from "../../../../../support/network/peer-member.ts";
+import { verifyBootstrap } from "#/server/process/config/cluster/verify-bootstrap.ts";
+import { sameUrlsByAddress } from "#/server/member/data-dir/bootstrap/same-urls.ts";
+import { ManualClock } from "#/test/support/time/manual-clock.ts";
+import { silentLogger } from "#/test/support/network/peer-member.ts";
 import { loadValid } from "../load.ts";
 
 const ADDRESSES: Readonly<Record<string, string>> = { vm: "127.0.0.1", a: "10.0.0.1" };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { computeMaxConnections } from "../../../../../../server/process/config/features/max-connections.ts";
+import { computeMaxConnections } from "#/server/process/config/features/max-connections.ts";
 
 test.each([
   [256, { clientConnections: 99, peerConnections: 25 }],

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { FEATURE_GATES, STAGE_GATES } from "../../../../../../server/process/config/flags/feature-gates.ts";
-import { helpText } from "../../../../../../server/process/config/flags/help.ts";
-import { ALL_FLAGS, OPTION_GROUPS } from "../../../../../../server/process/config/flags/options.ts";
+import { FEATURE_GATES, STAGE_GATES } from "#/server/process/config/flags/feature-gates.ts";
+import { helpText } from "#/server/process/config/flags/help.ts";
+import { ALL_FLAGS, OPTION_GROUPS } from "#/server/process/config/flags/options.ts";
 
 const listed = OPTION_GROUPS.flatMap(({ options }) => options);
 

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { ALIASES } from "../../../../../../server/process/config/flags/aliases.ts";
-import { parseOptionValue } from "../../../../../../server/process/config/flags/option-value.ts";
-import { ALL_FLAGS, OPTION_GROUPS, findFlag } from "../../../../../../server/process/config/flags/options.ts";
+import { ALIASES } from "#/server/process/config/flags/aliases.ts";
+import { parseOptionValue } from "#/server/process/config/flags/option-value.ts";
+import { ALL_FLAGS, OPTION_GROUPS, findFlag } from "#/server/process/config/flags/options.ts";
 
 const etcdFlags = readFileSync(new URL("etcd-flags.txt", import.meta.url), "utf8")
   .trim()

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { must } from "../../../../../../server/lib/base/assert.ts";
-import { ALIASES, aliasReplacement } from "../../../../../../server/process/config/flags/aliases.ts";
-import { loadConfig } from "../../../../../../server/process/config/load-config.ts";
-import type { Option } from "../../../../../../server/process/config/flags/option.ts";
-import { ALL_FLAGS, findFlag } from "../../../../../../server/process/config/flags/options.ts";
-import type { FlagRow } from "../../../../../support/members/flag-row.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { ALIASES, aliasReplacement } from "#/server/process/config/flags/aliases.ts";
+import { loadConfig } from "#/server/process/config/load-config.ts";
+import type { Option } from "#/server/process/config/flags/option.ts";
+import { ALL_FLAGS, findFlag } from "#/server/process/config/flags/options.ts";
+import type { FlagRow } from "#/test/support/members/flag-row.ts";
 
 function load(release: string, flags: string, env: Record<string, string> = {}) {
   return loadConfig({ args: [`--compatibility=${release}`, ...flags.split(" ")], env, readFile: () => "" });

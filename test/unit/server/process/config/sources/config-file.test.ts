@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { fileText } from "../../../../../../server/process/config/sources/file-text.ts";
+import { fileText } from "#/server/process/config/sources/file-text.ts";
 import { loadRefusal, loadValid, loadWarnings } from "../load.ts";
 
 /** Reproduces the quirks of the sample file that etcd ships: empty keys, removed keys, and TLS settings without TLS. */

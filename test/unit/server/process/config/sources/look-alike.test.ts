@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { parseProxyArguments } from "../../../../../../server/cli/proxy/proxy-arguments.ts";
-import { GRPC_PROXY } from "../../../../../../server/cli/proxy/grpc-proxy-options.ts";
-import { loadConfig } from "../../../../../../server/process/config/load-config.ts";
-import { decodePolicy } from "../../../../../../server/process/config/sources/decode-policy.ts";
+import { parseProxyArguments } from "#/server/cli/proxy/proxy-arguments.ts";
+import { GRPC_PROXY } from "#/server/cli/proxy/grpc-proxy-options.ts";
+import { loadConfig } from "#/server/process/config/load-config.ts";
+import { decodePolicy } from "#/server/process/config/sources/decode-policy.ts";
 
 const load = (args: string[], env = {}, text = "") => loadConfig({ args, env, readFile: () => text });
 const loadFile = (text: string) => load(["--config-file=/etcd.yml"], {}, text);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { parseArguments } from "../../../../../../server/process/config/sources/parse-arguments.ts";
+import { parseArguments } from "#/server/process/config/sources/parse-arguments.ts";
 import { load, loadRefusal, loadValid } from "../load.ts";
 
 describe("a command line in Go's syntax", () => {

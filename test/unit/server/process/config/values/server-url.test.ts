@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { isIpAddress, parseServerUrl } from "../../../../../../server/process/config/values/server-url.ts";
+import { isIpAddress, parseServerUrl } from "#/server/process/config/values/server-url.ts";
 
 describe("a server URL", () => {
   test.each([
