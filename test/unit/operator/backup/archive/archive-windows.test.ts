@@ -148,5 +148,5 @@ test("every restore target that the status lists or an error suggests resolves, 
     for (const target of suggestedTargets.values()) await resolve(target);
   });
   await fc.assert(property, { numRuns: searchSize(60) });
-  expect(Math.min(...Object.values(counts))).toBeGreaterThan(5);
+  expect(Math.min(...Object.values(counts))).toBeGreaterThan(searchSize(5));
 }, 600_000);
