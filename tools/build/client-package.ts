@@ -64,9 +64,8 @@ function compile(folder: string, flags: readonly string[]): void {
   writeFileSync(
     config,
     JSON.stringify({
-      extends: join(repositoryRoot, "tsconfig.json"),
+      extends: join(repositoryRoot, "tsconfig.build.json"),
       compilerOptions: {
-        noEmit: false,
         declaration: true,
         rootDir: SERVER,
         outDir: folder,
