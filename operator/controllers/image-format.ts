@@ -10,7 +10,7 @@ import type { ControllerDependencies } from "./controller-dependencies.ts";
 import { replacementOf } from "../types/cluster/seeding-schema.ts";
 
 /** The format of every data directory that the operator's image writes. */
-export const WRITTEN_FORMAT = 4;
+export const WRITTEN_FORMAT = 5;
 
 /** An existing cluster, or the one that a restore would create. */
 export interface RestoreTarget extends Pick<EtcdCluster, "status"> {

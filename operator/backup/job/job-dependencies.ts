@@ -34,7 +34,7 @@ export function createJobDependencies(log: (line: string) => void): JobDependenc
 /**
  * Opens a member's store. LevelDB is imported on demand, because only the Jobs that work on a member's volume need it.
  */
-async function openMemberStore(folder: string, options?: Parameters<OpenStore>[1]): Promise<Store> {
+async function openMemberStore(folder: string): Promise<Store> {
   const { openDiskStore } = await import("../../../server/storage/store/open-store.ts");
-  return openDiskStore(folder, options);
+  return openDiskStore(folder);
 }

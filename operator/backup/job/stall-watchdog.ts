@@ -38,8 +38,8 @@ export class StallWatchdog {
         this.#progress = { step, doneBytes: 0, ...(totalBytes !== undefined && { totalBytes }) };
       },
       countBytes: (bytes) => void (this.#bytesThisMinute += bytes),
-      openMemberStore: async (folder, options) =>
-        meteredStore(await dependencies.openMemberStore(folder, options), (_, bytes) => {
+      openMemberStore: async (folder) =>
+        meteredStore(await dependencies.openMemberStore(folder), (_, bytes) => {
           this.#bytesThisMinute += bytes;
         }),
     };

@@ -249,6 +249,8 @@ export interface MemberLimits {
   readonly quotaBytes?: number;
   /** The container's memory limit less that of the I/O threads, if it is lower than that of a running member. */
   readonly lowerMemoryBytes?: number;
+  /** The UIDs of the pods that have data of an older format, and that the template would give another image. */
+  readonly migratingPods?: readonly string[];
 }
 
 /** A pod of the StatefulSet. */

@@ -6,7 +6,6 @@ import { verifyBootstrap } from "../../process/config/cluster/verify-bootstrap.t
 import { resolveAddress } from "../../process/lifecycle/resolve-address.ts";
 import { cryptoRandom } from "../../lib/system/crypto-random.ts";
 import { openDiskStore } from "../../storage/store/open-store.ts";
-import type { OpenRowsOptions } from "../../storage/store/open-rows.ts";
 import { nodeClock } from "../../lib/system/node-clock.ts";
 import { nodeDisk } from "../../storage/disk/node-disk.ts";
 import type { Store } from "../../storage/backend/store.ts";
@@ -160,9 +159,9 @@ async function restore(file: string, flags: RestoreFlags, waitMs: number): Promi
   toolLog("info", "restored snapshot", logFields);
 }
 
-async function openLoggedStore(folder: string, options?: OpenRowsOptions): Promise<Store> {
+async function openLoggedStore(folder: string): Promise<Store> {
   const log = progressLog(toolLogger, "importing snapshot");
-  return meteredStore(await openDiskStore(folder, options), (_, bytes) => log(bytes));
+  return meteredStore(await openDiskStore(folder), (_, bytes) => log(bytes));
 }
 
 /** Logs the members of the new cluster, as etcd does. */

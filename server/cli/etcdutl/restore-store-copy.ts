@@ -36,7 +36,7 @@ export async function restoreStoreCopy(path: string, storeFolder: string, target
   try {
     await rejectMissingLog(storeFolder);
     await withScratchFolder(target.folder.root, async (scratch) => {
-      const store = await cloneStore(storeFolder, join(scratch, "store"), ({ tables }) => tables);
+      const store = await cloneStore(storeFolder, join(scratch, "store"), { isHotCopy: true });
       let scan: StoreScan | undefined;
       try {
         await discardUnfinishedRevision(store);

@@ -24,6 +24,8 @@ import { toolLog } from "../io/tool-log.ts";
 import { stripChecksums } from "../../storage/checksums/strip-checksums.ts";
 import { CHECKSUMS_FILE } from "../../storage/store/open-rows.ts";
 import { withScratchFolder } from "./scratch-folder.ts";
+import { unpackPointerRows } from "../../storage/value-files/unpack-pointer-rows.ts";
+import { ValueReader } from "../../storage/value-files/value-reader.ts";
 
 const NO_LOCK: DiskLock = { release: async () => undefined };
 
@@ -70,11 +72,14 @@ async function salvageStore(
   const { storeFolder } = options;
   const isComplete = await nodeDisk.exists(join(storeFolder, CHECKSUMS_FILE));
   const lock = await lockSource(options.folder, scratch);
-  const reader = new NodeRangeReader({ usesThread: false });
+  const rangeReader = new NodeRangeReader({ usesThread: false });
+  const reader = new ValueReader({ folder: storeFolder, rangeReader, onFailure: undefined });
   const source: SalvageSource = {
-    copyRows: async (copy) =>
-      stripChecksums({ ...(await copyReadableRows(storeFolder, copy)), copy, folder: storeFolder, isComplete }),
-    readRecords: (rows) => readSurvivingRecords(reader, storeFolder, rows),
+    async copyRows(copy) {
+      const copied = { ...(await copyReadableRows(storeFolder, copy)), copy, folder: storeFolder, isComplete };
+      return unpackPointerRows(copy, storeFolder, await stripChecksums(copied));
+    },
+    readRecords: (rows) => readSurvivingRecords(reader, rows),
   };
   const stores: RowStore[] = [];
   const openScratch = async (): Promise<RowStore> => {

@@ -53,26 +53,27 @@ export function crc32c(bytes: Uint8Array, previous = 0, from = 0, to = bytes.len
 /** Continues the checksum `previous` over bytes of which only the checksum and the length are known. */
 export function combineCrc32c(previous: number, crc: number, length: number): number {
   // A CRC is linear. Appending n bytes multiplies the earlier checksum by x^(8n), and adds the checksum of those bytes.
-  const powers = (bytePowers ??= makeBytePowers());
   let shifted = previous;
-  for (let digit = 0, rest = length; rest > 0; digit++, rest >>>= 8)
-    shifted = multiply(shifted, powers[digit * 256 + (rest & 0xff)] as number);
+  for (let position = 0, rest = length; rest > 0; position++, rest >>>= 8) {
+    const table = (shiftTables[position * 256 + (rest & 0xff)] ??= makeShiftTable((rest & 0xff) * 256 ** position));
+    let product = 0;
+    for (let nibble = 0; nibble < 8; nibble++)
+      product ^= table[16 * nibble + ((shifted >>> (4 * nibble)) & 0xf)] as number;
+    shifted = product;
+  }
   return (shifted ^ crc) >>> 0;
 }
 
-/** Holds x^(8n) for each n that has one nonzero digit in base 256, at the index 256 * position + digit. */
-let bytePowers: Int32Array | undefined;
+/** Has a table for each length with one nonzero digit in base 256, at the index 256 * position + digit. */
+const shiftTables: (Int32Array | undefined)[] = Array.from({ length: 4 * 256 });
 
-function makeBytePowers(): Int32Array {
-  const powers = new Int32Array(4 * 256);
+/** Returns the product of x^(8n) and each value of each four bits of a checksum. */
+function makeShiftTable(bytes: number): Int32Array {
   // Polynomials are bit-reversed, so the highest bit is x^0.
-  let step = 1 << 23;
-  for (let position = 0; position < 4; position++) {
-    let power = 1 << 31;
-    for (let digit = 0; digit < 256; digit++, power = multiply(power, step)) powers[position * 256 + digit] = power;
-    step = power;
-  }
-  return powers;
+  let power = 1 << 31;
+  for (let rest = bytes, step = 1 << 23; rest > 0; rest >>>= 1, step = multiply(step, step))
+    if (rest & 1) power = multiply(power, step);
+  return Int32Array.from({ length: 8 * 16 }, (_, index) => multiply((index & 0xf) << (4 * (index >> 4)), power));
 }
 
 /** Multiplies two bit-reversed polynomials modulo the Castagnoli polynomial. */

@@ -23,7 +23,6 @@ import { WorkQueue } from "../../lib/scheduling/work-queue.ts";
 import { Watchers } from "../tasks/store/watchers.ts";
 import type { RetentionSpace } from "../../consensus/driver/log-retention.ts";
 import { NO_KNOWN_DAMAGE, type KnownDamage } from "../../lib/ports/known-damage.ts";
-import { markUnfinished } from "../data-dir/format-file.ts";
 import { writeStandbyMarker } from "../data-dir/safeguards/standby-marker.ts";
 
 /** The components that read, write and maintain the store. They do not depend on clients. */
@@ -122,26 +121,17 @@ export function makeStateComponents(
   };
 }
 
-/**
- * Returns a function that makes durable what a flush relies on: the log, the record that there has been a standby, and
- * the mark of an unfinished revision. That mark stays until the flush after the one that finishes the revision.
- */
+/** Returns a function that makes durable what a flush relies on: the log, and the record that there has been a standby. */
 function flushPreparation(
   { disk, folder }: NodeDependencies,
   { replica }: Recovered,
   log: () => Log,
 ): () => Promise<unknown> | undefined {
   let isStandbyRecorded = false;
-  let [wasUnfinished, isMarked] = [false, false];
   return () => {
-    const { membership, mvcc } = replica.machine;
-    const writes: Promise<void>[] = [];
-    if (!isStandbyRecorded && membership.hasSeenStandby) writes.push(writeStandbyMarker(disk, folder));
-    isStandbyRecorded ||= membership.hasSeenStandby;
-    const needsMark = wasUnfinished || mvcc.hasUnfinishedRevision;
-    if (needsMark !== isMarked) writes.push(markUnfinished(disk, folder, needsMark));
-    [wasUnfinished, isMarked] = [mvcc.hasUnfinishedRevision, needsMark];
     const logSynced = log().syncCommitted();
-    return writes.length === 0 ? logSynced : Promise.all([logSynced, ...writes]);
+    if (isStandbyRecorded || !replica.machine.membership.hasSeenStandby) return logSynced;
+    isStandbyRecorded = true;
+    return Promise.all([logSynced, writeStandbyMarker(disk, folder)]);
   };
 }

@@ -5,11 +5,8 @@ import { DataFolderError, NewerFormatError } from "./data-folder-error.ts";
 import type { DataFolder } from "./data-folder.ts";
 
 /** The version in `member/format`. A member migrates a directory with a lower one, and refuses a higher one. */
-export const DATA_FORMAT = 4;
-/**
- * The file's text while the store may hold an unfinished revision. Older releases would take that revision for a whole
- * one. They read only the number, and refuse the directory.
- */
+export const DATA_FORMAT = 5;
+/** The text with which format 4 has kept older releases away from a store with an unfinished revision. */
 const UNFINISHED_TEXT = "5 unfinished\n";
 
 /** Checks whether a Kvorum member has ever initialized the data directory. */
@@ -26,17 +23,11 @@ export function writeFormat(disk: Disk, folder: DataFolder): Promise<void> {
   return writeDurableFile(disk, formatFile(folder), `${String(DATA_FORMAT)}\n`);
 }
 
-/** Records whether the store may hold an unfinished revision. */
-export async function markUnfinished(disk: Disk, folder: DataFolder, isUnfinished: boolean): Promise<void> {
-  if (isUnfinished) await writeDurableFile(disk, formatFile(folder), UNFINISHED_TEXT);
-  else if ((await readSmallFile(disk, formatFile(folder))) === UNFINISHED_TEXT) await writeFormat(disk, folder);
-}
-
 /** Reads the format file. Throws a DataFolderError if it is unreadable, or if a newer release wrote it. */
 export async function readFormat(disk: Disk, folder: DataFolder): Promise<number> {
   const path = formatFile(folder);
   const text = (await readSmallFile(disk, path)) ?? "";
-  const version = text === UNFINISHED_TEXT ? DATA_FORMAT : Number.parseInt(text, 10);
+  const version = text === UNFINISHED_TEXT ? 4 : Number.parseInt(text, 10);
   if (version <= DATA_FORMAT) return version;
   if (Number.isNaN(version))
     throw new DataFolderError(

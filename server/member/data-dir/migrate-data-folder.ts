@@ -1,57 +1,104 @@
-import { basename, dirname, join } from "node:path";
-import type { Disk } from "../../lib/ports/disk.ts";
+import { basename, join } from "node:path";
+import { goDurationText } from "../../lib/base/go-duration.ts";
+import { runToCompletion } from "../../lib/base/slices.ts";
 import { DiskError } from "../../lib/ports/disk-error.ts";
+import type { Disk } from "../../lib/ports/disk.ts";
+import type { StateMachine } from "../../state/apply/state-machine.ts";
+import { versionsFrom } from "../../state/mvcc/versions-from.ts";
+import { VALUE_FILE_SUFFIX } from "../../storage/backend/value-pointer.ts";
+import { formatSpace, SPACE_MARGIN_BYTES } from "./conversion/conversion-space.ts";
+import { DataFolderError } from "./data-folder-error.ts";
 import type { DataFolder } from "./data-folder.ts";
 import { DATA_FORMAT, readFormat, writeFormat } from "./format-file.ts";
-import type { RecoveredMember, RecoverOptions } from "./recovered.ts";
-import { writeStandbyMarker } from "./safeguards/standby-marker.ts";
-import { must } from "../../lib/base/assert.ts";
+import type { RecoverOptions } from "./recovered.ts";
+import type { Replica } from "./replica.ts";
 import { writeReadme } from "./safeguards/etcd-guard.ts";
-import { newestStoreFolder } from "./store/store-folders.ts";
+import { readStoreIdentity, writeStoreIdentity } from "./safeguards/identity-marker.ts";
+import { writeStandbyMarker } from "./safeguards/standby-marker.ts";
+import { parseStoreIndex, REPLACED_SUFFIX, storeFolder } from "./store/store-folders.ts";
 
 /** This format differed from the one before it only in that the cluster had had a standby. */
 const STANDBY_FORMAT = 3;
 
+/** The folder in `member/snap` in which the new store is built. An older release removes it at its start. */
+const STAGING_NAME = "store-migrating";
+
+/** An open store, and its folder. */
+type OpenedStore = Pick<Replica, "store" | "storeFolder">;
+
 /**
- * Brings a restarted member's data directory to the current format, and lets its store add checksums in the background.
- * Call it after all checks of the data, so that a refused start changes nothing. Every step is safe to repeat. On a
- * full disk the member serves all the same, and its next start tries again.
+ * Brings a data directory to the current format, and returns its store. Call it after all checks of the data, so that a
+ * refused start changes nothing. `machine` must have been loaded from the store. Every step is safe to repeat.
+ *
+ * The new store is built beside the old one, which an older release can open until the format file is replaced.
  */
-export async function migrateDataFolder(options: RecoverOptions, member: RecoveredMember): Promise<RecoveredMember> {
-  const { disk, folder, openStore, logger } = options;
-  const from = member.replica.storeFolder;
-  if (dirname(from) === folder.stores && (await readFormat(disk, folder)) === DATA_FORMAT) return member;
-  await member.replica.store.close();
+export async function migrateDataFolder(
+  options: RecoverOptions,
+  opened: OpenedStore,
+  machine: StateMachine,
+): Promise<OpenedStore> {
+  const { disk, folder, logger } = options;
+  const { store, storeFolder: from } = opened;
+  if (!store.migrate) return raiseFormat(options).then(() => opened);
+  const staging = join(folder.snapshots, STAGING_NAME);
+  const startMs = options.clock.monotonicMs();
+  const recordBytes = machine.sizes.bytes;
+  logger.info("migrating the store", { path: from, "database-size-bytes": recordBytes });
   try {
-    await raiseFormat(options);
-    await moveStore(disk, folder, from);
+    await disk.makeFolder(staging);
+    await store.migrate(staging, {
+      recordBytes,
+      listRecords: (first) => runToCompletion(versionsFrom(machine.mvcc.index, first, machine.mvcc.currentRevision)),
+      onProgress: (bytes) => options.onMigrated?.(bytes, recordBytes),
+    });
+    const identity = await readStoreIdentity(disk, from);
+    if (identity) await writeStoreIdentity(disk, staging, identity);
+    await disk.makeFolder(folder.stores);
     await writeReadme(disk, folder);
-  } catch (error) {
-    // EXDEV means that `member/snap` is on another volume.
-    if (!(error instanceof DiskError && (error.isFull || error.code === "EXDEV"))) throw error;
-    logger.warn("failed to migrate the data directory; the next start tries again", { error: error.message });
+    await disk.syncFolder(folder.snapshots);
+    await raiseFormat(options);
+  } catch (cause) {
+    await disk.remove(staging);
+    throw cause instanceof DiskError && cause.isFull ? await lackOfSpace(options, opened, cause) : cause;
   }
-  const storeFolder = must(await newestStoreFolder(disk, folder));
-  const store = await openStore(storeFolder, { migrates: (await readFormat(disk, folder)) === DATA_FORMAT });
-  return { ...member, replica: { ...member.replica, store, storeFolder } };
+  await store.close();
+  const path = await replaceStore(disk, folder, from, staging);
+  logger.info("migrated the store", { path, took: goDurationText(options.clock.monotonicMs() - startMs) });
+  return { store: await options.openStore(path), storeFolder: path };
 }
 
-/** Checks whether the format file alone records that the cluster has had a standby. */
-export async function hasStandbyFormat(disk: Disk, folder: DataFolder): Promise<boolean> {
-  return (await readFormat(disk, folder)) === STANDBY_FORMAT;
+/** The old store gets a name that sorts before its own, so that the directory has a valid newest store at every moment. */
+async function replaceStore(disk: Disk, folder: DataFolder, from: string, staging: string): Promise<string> {
+  const to = storeFolder(folder, parseStoreIndex(basename(from)));
+  if (from === to) {
+    await disk.rename(from, to + REPLACED_SUFFIX);
+    await disk.syncFolder(folder.stores);
+  }
+  await disk.rename(staging, to);
+  await disk.syncFolder(folder.stores);
+  return to;
 }
 
-/** Moves a store from where older formats keep it. */
-export async function moveStore(disk: Disk, folder: DataFolder, from: string): Promise<void> {
-  const to = join(folder.stores, basename(from));
-  if (from === to) return;
-  await disk.makeFolder(folder.stores);
-  await disk.syncFolder(folder.snapshots);
-  await disk.rename(from, to);
-  for (const path of [folder.stores, folder.member]) await disk.syncFolder(path);
+async function lackOfSpace(
+  { disk, folder }: RecoverOptions,
+  { store, storeFolder: path }: OpenedStore,
+  cause: DiskError,
+): Promise<Error> {
+  let bytes = (await store.sizeOnDisk()) + SPACE_MARGIN_BYTES;
+  for (const name of await disk.list(path)) {
+    if (!name.endsWith(VALUE_FILE_SUFFIX)) continue;
+    const file = await disk.open(join(path, name), "read");
+    bytes -= await file.size().finally(() => file.close());
+  }
+  return new DataFolderError(
+    `data directory ${folder.root}: the migration to format ${String(DATA_FORMAT)} needs up to ${formatSpace(bytes)} of ` +
+      "free space: free up space or enlarge the volume, and start again. The data is unchanged, so the previous " +
+      "release can still run on it",
+    { cause },
+  );
 }
 
-/** Keeps older releases out. They would find no store, or take the checksums for parts of the values. */
+/** Keeps older releases out. They would not find the records. */
 async function raiseFormat({ disk, folder, logger }: RecoverOptions): Promise<void> {
   const format = await readFormat(disk, folder);
   if (format === DATA_FORMAT) return;

@@ -13,7 +13,6 @@ import { Wal, walExists } from "../../storage/wal/wal.ts";
 import { damagedFolderError, DataFolderError } from "./data-folder-error.ts";
 import type { DataFolder } from "./data-folder.ts";
 import { hasOwnWalLock } from "./data-dir-lock.ts";
-import { DATA_FORMAT, markUnfinished, readFormat } from "./format-file.ts";
 import { checkDataFolder, prepareDataFolder } from "./prepare-data-folder.ts";
 import { DivergenceMarker, hasDivergenceMarker } from "./safeguards/divergence-marker.ts";
 import { inspectData } from "./safeguards/inspect-data.ts";
@@ -45,7 +44,7 @@ import { removeLeftovers, storeFolder, syncDirectoryEntries } from "./store/stor
 import { warnOfUnreadableNames } from "./store/warn-of-unreadable-names.ts";
 import type { Store } from "../../storage/backend/store.ts";
 import { unlessUnreadable } from "../../lib/ports/damage-error.ts";
-import { hasStandbyFormat, migrateDataFolder } from "./migrate-data-folder.ts";
+import { migrateDataFolder } from "./migrate-data-folder.ts";
 import { hasStandbyMarker } from "./safeguards/standby-marker.ts";
 
 /**
@@ -79,13 +78,13 @@ export async function recover(options: RecoverOptions): Promise<Recovered> {
     await prepareDataFolder(disk, folder);
     const removalMarker = await RemovalMarker.read({ ...options, memberFolder: folder.member });
     const resumed = verdict.kind === "resume" ? await restart(options, verdict) : undefined;
-    const member = resumed ? await migrateDataFolder(options, resumed) : await firstStart(options);
+    const member = resumed ?? (await firstStart(options));
     // The removal marker records that peers reported this member as removed. Such reports do not apply to a new member,
     // and --force-new-cluster overrides them.
     if (member.isFirstStart || options.forcesNewCluster) await removalMarker.clear();
     await recordForceNewCluster(options);
     const divergence = new DivergenceMarker(options, await hasDivergenceMarker(disk, folder));
-    const hasHadStandby = (await hasStandbyMarker(disk, folder)) || (await hasStandbyFormat(disk, folder));
+    const hasHadStandby = await hasStandbyMarker(disk, folder);
     return { ...member, removalMarker, divergence, hasHadStandby, lock: { release } };
   } catch (error) {
     await release();
@@ -107,8 +106,8 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
   await syncDirectoryEntries(disk, folder);
   const logIdentity = verdict.log.identity ?? newLogIdentity(verdict.log.contents, options.random);
   const storeInfo = verdict.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
-  const store = verdict.store
-    ? await options.openStore(storeInfo.folder, { migrates: (await readFormat(disk, folder)) === DATA_FORMAT })
+  let store = verdict.store
+    ? await options.openStore(storeInfo.folder)
     : await makeStore(options, storeInfo.folder, logIdentity);
   try {
     const { machine, state } = await loadMachine(options, store, selfId);
@@ -124,6 +123,8 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
       throw damagedFolderError(`data directory ${folder.root}: ${position.reason}`, damage);
     }
     if (machine.compatibility.logsRestartSnapshot) logRestartSnapshot(options.logger, position.marker, state);
+    const migrated = await migrateDataFolder(options, { store, storeFolder: storeInfo.folder }, machine);
+    ({ store } = migrated);
     const opened = await openLog(options, verdict.log, position, state);
     const log = options.forcesNewCluster
       ? await forceNewCluster({
@@ -134,11 +135,13 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
           check: (others, lastKeptEntry) => checkForceNewCluster({ clusterId, others, lastKeptEntry }, options),
         })
       : opened.log;
-    await removeLeftovers(disk, folder, storeInfo.folder);
-    await markUnfinished(disk, folder, false);
-    await updateMarkerFiles(disk, folder, logIdentity, { log: verdict.log, store: storeInfo });
+    await removeLeftovers(disk, folder, migrated.storeFolder);
+    await updateMarkerFiles(disk, folder, logIdentity, {
+      log: verdict.log,
+      store: { ...storeInfo, folder: migrated.storeFolder },
+    });
     const confState = state.confState ?? EMPTY_CONF_STATE;
-    const replica: Replica = { machine, store, storeFolder: storeInfo.folder, confState };
+    const replica: Replica = { machine, ...migrated, confState };
     return { selfId, clusterId, logIdentity, replica, wal: opened.wal, log, peers: [], isFirstStart: false };
   } catch (error) {
     await store.close();

@@ -15,11 +15,8 @@ import type { RemovalMarker } from "./safeguards/removal-marker.ts";
 import type { Replica } from "./replica.ts";
 import type { SameUrls } from "./bootstrap/same-urls.ts";
 
-/** Opens the store in a folder. With `migrates`, a store of an older format adds its checksums in the background. */
-export type OpenStore = (
-  folder: string,
-  options?: { readonly migrates?: boolean; readonly isImport?: boolean },
-) => Promise<Store>;
+/** Opens or creates the store in a folder. */
+export type OpenStore = (folder: string) => Promise<Store>;
 
 /** The settings and dependencies for starting a member from its data directory. */
 export interface RecoverOptions {
@@ -29,6 +26,8 @@ export interface RecoverOptions {
   readonly openStore: OpenStore;
   /** Called with the bytes of each batch of rows that a restart loads from the store. */
   readonly onLoaded?: (bytes: number) => void;
+  /** Called with the progress of a migration from an older format. */
+  readonly onMigrated?: ((bytes: number, totalBytes: number) => void) | undefined;
   /** The state machine's options, without `memberId`, which comes from the data directory or the bootstrap. */
   readonly machine: Omit<StateMachineOptions, "memberId">;
   readonly cluster: InitialCluster;

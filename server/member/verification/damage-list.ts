@@ -61,8 +61,6 @@ export class DamageList {
     const isNew = this.#isNew(damage) && !this.#awaitingKey.has(damage.file);
     if (isNew || damage.revision !== undefined) this.noteRevision(replica, damage);
     if (!isNew) return false;
-    // A record without a checksum may have reached the cache before its damage was found.
-    if (replica.store.hasUncheckedRows?.() === true) replica.machine.mvcc.clearCache();
     this.#awaitingKey.add(damage.file);
     const search = withKey(damage, replica);
     let step = search.next();

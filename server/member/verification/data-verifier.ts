@@ -92,10 +92,6 @@ export class DataVerifier implements KnownDamage {
   registerMetrics(metrics: Metrics): void {
     const help = "The number of this member's files in which damage has been found.";
     metrics.gaugeFunc("kvorum_damaged_files", help, () => this.damage.length);
-    const migratingHelp = "Whether rows of an older format still lack their checksums.";
-    metrics.gaugeFunc("kvorum_store_migrating", migratingHelp, () =>
-      Number(this.#replica?.store.hasUncheckedRows?.() === true),
-    );
     const bytesHelp = "The total number of stored bytes that the background verification has read.";
     metrics.counterFunc("kvorum_verified_bytes_total", bytesHelp, () => this.#verifiedBytes);
     const passesHelp = "The total number of passes over the stored data that the background verification has finished.";

@@ -39,6 +39,8 @@ import { slowApplyFields } from "../../api/services/telemetry/slow-apply-fields.
 import { swappedDataAdvice } from "./swapped-data.ts";
 import type { DataVerifier } from "../../member/verification/data-verifier.ts";
 import { standaloneLocks } from "./lock-folder.ts";
+import { conversionProgress } from "./conversion/conversion-progress.ts";
+import { extendStartTimeout } from "./notify-ready.ts";
 
 /** As in etcd, the timeout for dialing a peer is this plus the election timeout. */
 const BASE_DIAL_TIMEOUT_MS = 1000;
@@ -122,6 +124,7 @@ export async function startMember({
       knownDamage: verifier,
       random: cryptoRandom,
       sameUrls,
+      onMigrated: conversionProgress(logger, () => extendStartTimeout(logger)),
       openStore: memberStoreOpener(folder.snapshots, { reservedSpace, onUnreadable, logger, ...storeOverrides() }),
       lock: supervision?.lock ?? standaloneLocks(folder, logger),
       beforeParticipating: supervision?.beforeParticipating,

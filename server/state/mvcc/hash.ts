@@ -4,10 +4,10 @@ import { combineCrc32c, crc32c } from "../../lib/base/crc32c.ts";
 import type { Revision } from "../../lib/base/ids.ts";
 import { META } from "../../storage/backend/buckets.ts";
 import type { Bucket } from "../../storage/backend/buckets.ts";
-import { decodeRevision } from "../../storage/backend/revision.ts";
-import type { ValuePointer } from "../../storage/backend/value-pointer.ts";
+import { decodeRevision, REVISION_BYTES, TOMBSTONE_BYTES, writeRevision } from "../../storage/backend/revision.ts";
 import { RevisionMap } from "./revision-map.ts";
 import { Crc32cStream } from "../../lib/base/crc32c-stream.ts";
+import type { Pointers } from "../../storage/backend/pointers.ts";
 
 /** The input of a hash: the rows up to `revision` that remain after a compaction at `compactRevision`. */
 export interface HashPoint {
@@ -93,15 +93,24 @@ export class HashKv {
   }
 
   row(key: Uint8Array, value: Uint8Array): void {
-    if (!this.#isIncluded(key)) return;
+    const { main, sub, isTombstone } = must(decodeRevision(key), "a row in the key bucket has a revision as its key");
+    if (!this.#isIncluded(main, sub, isTombstone)) return;
     this.#crc.add(key);
     this.#crc.add(value);
   }
 
-  /** Like `row`, but for a record in a value file. The pointer's checksum and length give the same hash. */
-  pointerRow(key: Uint8Array, { crc, length }: ValuePointer): void {
-    if (!this.#isIncluded(key)) return;
-    this.#crc.value = combineCrc32c(crc32c(key, this.#crc.value), crc, length);
+  /** Like `row`, but for records in value files. Their checksums and lengths give the same hash. */
+  pointers(pointers: Pointers): void {
+    const key = new Uint8Array(TOMBSTONE_BYTES);
+    let crc = this.#crc.value;
+    for (let index = 0; index < pointers.count; index++) {
+      const [main, sub, isTombstone] = [pointers.main(index), pointers.sub(index), pointers.isTombstone(index)];
+      if (!this.#isIncluded(main, sub, isTombstone)) continue;
+      writeRevision(key, 0, main, sub, isTombstone);
+      crc = crc32c(key, crc, 0, isTombstone ? TOMBSTONE_BYTES : REVISION_BYTES);
+      crc = combineCrc32c(crc, pointers.crc(index), pointers.length(index));
+    }
+    this.#crc.value = crc;
   }
 
   result(): HashKvResult {
@@ -109,9 +118,8 @@ export class HashKv {
     return { hash: this.#crc.value, revision, compactRevision };
   }
 
-  #isIncluded(key: Uint8Array): boolean {
+  #isIncluded(main: Revision, sub: number, isTombstone: boolean): boolean {
     const { revision, compactRevision, keep } = this.#options;
-    const { main, sub, isTombstone } = must(decodeRevision(key), "a row in the key bucket has a revision as its key");
     if (main > revision) return false;
     if (main <= compactRevision && !keep.isEmpty && !keep.has(main, sub)) return false;
     return !(isTombstone && main === compactRevision);

@@ -18,7 +18,7 @@ export interface KeyVersion extends RevisionKey {
 export const RECORD_OVERHEAD_BYTES = 256;
 
 /** Estimates the memory that the records of these versions need. */
-export function recordBytes(versions: readonly KeyVersion[]): number {
+export function recordBytes(versions: readonly Pick<KeyVersion, "rowBytes">[]): number {
   let bytes = 0;
   for (const { rowBytes } of versions) bytes += rowBytes + RECORD_OVERHEAD_BYTES;
   return bytes;

@@ -22,6 +22,7 @@ import { TreeIndex } from "./tree-index.ts";
 import { Doorkeeper } from "./doorkeeper.ts";
 import { ValueCache } from "./value-cache.ts";
 import { WriteTxn, type KeyObserver, type WriteTargets } from "./write-txn.ts";
+import { DroppedRecords, type DroppedRecord } from "./dropped-records.ts";
 
 /** The number of keys visited per time slice. */
 const SLICE_KEYS = 1000;
@@ -311,28 +312,34 @@ export class Mvcc implements RangeView, RecordCache {
   }
 
   /**
-   * Compacts the index in time slices. Each slice yields the rows that it has dropped. The caller passes them to
+   * Compacts the index in time slices, and then yields the rows that it has dropped. The caller passes them to
    * `deleteRows` once no read in progress can still need them. Start it only after computing the compaction's hash,
    * which needs those rows. `nextRows` returns the number of dropped rows at which a slice ends.
    */
-  *compactionSlices(job: CompactionJob, nextRows = (): number => SLICE_KEYS): Generator<readonly KeyVersion[], void> {
+  *compactionSlices(
+    job: CompactionJob,
+    nextRows = (): number => SLICE_KEYS,
+  ): Generator<readonly DroppedRecord[], void> {
     assert(job === this.#jobs[0], "compactions run in order");
     this.#cleanedRevision = job.revision;
+    const records = new DroppedRecords();
     let from: string | undefined = "";
     while (from !== undefined) {
       const dropped: KeyVersion[] = [];
       const rows = nextRows();
       from = this.index.compact(from, job.revision, Math.min(SLICE_KEYS, rows * KEYS_PER_DROPPED_ROW), dropped, rows);
-      yield dropped;
+      for (const version of dropped) records.add(version);
+      yield [];
     }
+    yield* records.inOrder(nextRows);
   }
 
   /** Deletes rows from the write buffer and the store, after a compaction has dropped them from the index. */
-  deleteRows(rows: readonly KeyVersion[]): void {
+  deleteRows(rows: readonly DroppedRecord[]): void {
     // After a restart, a saved index may list rows that the interrupted compaction has already deleted.
     const isStored = this.#jobs[0]?.isResumed === false;
     for (const row of rows) {
-      this.#buffer.deleteRevision(row.main, row.sub, rowKey(row), row.rowBytes, isStored);
+      this.#buffer.deleteRevision(row.main, row.sub, rowKey(row), isStored);
       this.#sizes.removeRow(row.rowBytes);
     }
   }
@@ -369,6 +376,8 @@ export class Mvcc implements RangeView, RecordCache {
     let rest: Parameters<TreeIndex["scan"]>[0] | undefined = allKeys;
     while (rest) {
       if (this.#cleanedRevision > revision) throw new DomainError("compacted");
+      // Without a compaction, a hash includes every row.
+      if (compactRevision < 0) break;
       rest = this.index.scan(rest, SLICE_KEYS, (history) => {
         const version = history.at(revision);
         if (version && !version.isTombstone) keep.add(version.main, version.sub);

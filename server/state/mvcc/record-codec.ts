@@ -13,6 +13,7 @@ import {
   WireWriter,
 } from "../../lib/proto/wire.ts";
 import { WireError } from "../../lib/proto/wire-error.ts";
+import { equalBytes } from "../../lib/base/bytes.ts";
 
 /** The fields of a record other than its key and value. */
 export interface RecordVersion {
@@ -136,6 +137,16 @@ export function decodeRecordHeader(bytes: Uint8Array): Omit<KeyValue, "value" | 
     return kv;
   } catch (error) {
     if (error instanceof WireError) return undefined;
+    throw error;
+  }
+}
+
+/** Checks whether bytes that may be damaged are the record of a deletion. */
+export function isTombstoneRecord(bytes: Uint8Array): boolean {
+  try {
+    return bytes.length > 0 && equalBytes(encodeTombstone(recordKey(bytes)), bytes);
+  } catch (error) {
+    if (error instanceof WireError) return false;
     throw error;
   }
 }

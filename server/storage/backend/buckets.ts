@@ -1,5 +1,6 @@
 import { must } from "../../lib/base/assert.ts";
 import type { StoreRange } from "./store.ts";
+import { concatBytes } from "../../lib/base/bytes.ts";
 
 /** etcd's buckets in the order of their names, which is the order of a full scan, of snapshots and of the hash. */
 export const BUCKETS = [
@@ -44,11 +45,14 @@ export const KEY_PREFIX: number = PREFIX.key;
 /** The first byte of the rows that list the value files. They belong to no bucket, and only the store reads them. */
 export const VALUE_FILES_PREFIX = 0x02;
 
-/**
- * The first byte of the rows that hold the digests of all others. Every batch changes some, so they sort near the newest
- * records. Each new table of LevelDB would otherwise overlap all older ones.
- */
+/** The first byte of the rows that list the pointer rows. */
+export const DIRECTORY_PREFIX = 0x03;
+
+/** The first byte of the rows that hold the digests of all rows before them. */
 export const DIGESTS_PREFIX = 0xfe;
+
+/** The first byte of the rows that hold the records' pointers. The directory covers them, and no digest does. */
+export const POINTER_ROWS_PREFIX = 0xff;
 
 /** The bytes with which the store key of every page of the saved index begins. All other private rows sort before. */
 export const INDEX_PAGES_FROM: Uint8Array = Uint8Array.of(PREFIX.private, "~".charCodeAt(0));
@@ -102,6 +106,16 @@ export function bucketRange(bucket: AnyBucket, from?: Uint8Array): StoreRange {
 
 /** The range of all rows in etcd's buckets, which are the contents of a snapshot. */
 export const ALL_BUCKETS: StoreRange = { from: Uint8Array.of(PREFIX.alarm), to: Uint8Array.of(PREFIX.meta + 1) };
+
+/** The range of the records, which are the rows of the bucket `key`, and the ranges on either side of it. */
+export const RECORDS: StoreRange = bucketRange("key");
+export const BEFORE_RECORDS: StoreRange = { from: Uint8Array.of(), to: RECORDS.from };
+export const AFTER_RECORDS: StoreRange = { from: Uint8Array.of(KEY_PREFIX + 1), to: undefined };
+
+/** Returns the lowest store key that is greater than this one. */
+export function keyAfter(key: Uint8Array): Uint8Array {
+  return concatBytes([key, Uint8Array.of(0)]);
+}
 
 /** Splits a store key into its bucket and the key within that bucket. The returned key is a view, not a copy. */
 export function splitBucketKey(storeKey: Uint8Array): { readonly bucket: AnyBucket; readonly key: Uint8Array } {

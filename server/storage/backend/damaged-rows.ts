@@ -36,10 +36,12 @@ export function overlaps(a: KeyBounds, b: KeyBounds): boolean {
 /** A row with its record in place of a pointer. */
 export interface SurvivingRow {
   readonly key: Uint8Array;
-  /** The bytes that are left of the record. They are empty if its file is missing. */
+  /** The bytes that are left of the record. They are zeros if its file is missing. */
   readonly value: Uint8Array;
   /** If those bytes are damaged, the checksum that they should have. */
   readonly expectedCrc?: number;
+  /** The finding. It stays if a flipped bit has been corrected, and `expectedCrc` does not. */
+  readonly damage?: Damage;
 }
 
 /** Adds the revision to damage that affects the row with this store key, if that row is a record. */

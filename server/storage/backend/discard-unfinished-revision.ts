@@ -1,4 +1,4 @@
-import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "./buckets.ts";
+import { bucketKey, keyAfter, PRIVATE_BUCKET, PRIVATE_ROWS } from "./buckets.ts";
 import { firstRows } from "./read-ahead.ts";
 import { recordRange } from "./revision.ts";
 import type { RowStore, StoreOperation, StoreRange, StoreRow } from "./store.ts";
@@ -23,10 +23,9 @@ export async function discardUnfinishedRevision(store: RowStore): Promise<Revisi
   for (let rows = await firstPointers(store, { from, to }); rows.length > 0;) {
     const deletions = rows.map(([key]): StoreOperation => ({ key, value: undefined, isStored: true }));
     await store.write(deletions, { sync: true });
-    rows = await firstPointers(store, { from: Uint8Array.of(...must(rows.at(-1))[0], 0), to });
+    rows = await firstPointers(store, { from: keyAfter(must(rows.at(-1))[0]), to });
   }
-  const end = { key: from, value: undefined, endsRecords: true };
-  await store.write([end, { key: MARKER_KEY, value: undefined }], { sync: true });
+  await store.write([{ key: MARKER_KEY, value: undefined }], { sync: true });
   return revision;
 }
 

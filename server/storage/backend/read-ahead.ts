@@ -8,8 +8,6 @@ const LARGE_ROW_BYTES = 2048;
 export interface ReadAheadOptions {
   /** The size of the batch that follows a batch of large rows, which cost little time per byte. */
   readonly largeBatchBytes?: number | undefined;
-  /** Returns the row limit of the next batch, if it has one. */
-  readonly nextRowLimit?: (() => number | undefined) | undefined;
 }
 
 /**
@@ -19,11 +17,11 @@ export interface ReadAheadOptions {
 export async function* readAhead(
   scan: StoreScan,
   batchBytes: number,
-  { largeBatchBytes = batchBytes, nextRowLimit }: ReadAheadOptions = {},
+  { largeBatchBytes = batchBytes }: ReadAheadOptions = {},
 ): AsyncGenerator<readonly StoreRow[]> {
-  for (let rows = await scan.next(batchBytes, nextRowLimit?.()); rows.length > 0;) {
+  for (let rows = await scan.next(batchBytes); rows.length > 0;) {
     const bytes = rows.reduce((sum, [, value]) => sum + value.length, 0);
-    const next = scan.next(bytes >= rows.length * LARGE_ROW_BYTES ? largeBatchBytes : batchBytes, nextRowLimit?.());
+    const next = scan.next(bytes >= rows.length * LARGE_ROW_BYTES ? largeBatchBytes : batchBytes);
     // If this read fails, the error is thrown only when the caller requests that batch.
     const settled = next.catch(() => undefined);
     try {

@@ -13,6 +13,9 @@ export interface RevisionKey {
   readonly isTombstone: boolean;
 }
 
+/** The position of a record in the order of all records. */
+export type RecordId = Pick<RevisionKey, "main" | "sub">;
+
 /** The length of a put's row key, which consists of main, `_` and sub. Both numbers take 8 bytes, big-endian. */
 export const REVISION_BYTES = 17;
 /** The length of a deletion's row key, which is like a put's with a `t` appended. */
@@ -52,7 +55,28 @@ export function firstRowKey(main: Revision): Uint8Array {
   return rowKey({ main, sub: 0, isTombstone: false });
 }
 
-function writeRevision(into: Uint8Array, position: number, main: Revision, sub: number, isTombstone: boolean): void {
+/** Orders records as their store keys are ordered. */
+export function compareRecords(a: RecordId, b: RecordId): number {
+  return a.main - b.main || a.sub - b.sub;
+}
+
+/** Returns the first record that a scan from this store key can return. The key may be any bound of a range. */
+export function firstRecordFrom(key: Uint8Array): RecordId {
+  if (key[0] !== KEY_PREFIX) return { main: (key[0] ?? 0) < KEY_PREFIX ? 0 : Infinity, sub: 0 };
+  const padded = new Uint8Array(REVISION_BYTES);
+  padded.set(key.subarray(1, 1 + REVISION_BYTES));
+  const isAfter = key.length > 1 + REVISION_BYTES && !decodeRevision(key, 1);
+  return { main: readUint64(padded, 0), sub: readUint64(padded, 9) + Number(isAfter) };
+}
+
+/** Writes a row key at a position. */
+export function writeRevision(
+  into: Uint8Array,
+  position: number,
+  main: Revision,
+  sub: number,
+  isTombstone: boolean,
+): void {
   writeUint64(into, position, main);
   into[position + 8] = SEPARATOR;
   writeUint64(into, position + 9, sub);

@@ -31,7 +31,8 @@ export interface SavedIndexHeader {
  */
 export const MIN_RECORDS_TO_SAVE_INDEX = 200_000;
 
-const HEADER_KEY = ascii("savedIndex");
+/** The store key of the header. */
+export const SAVED_INDEX_KEY: Uint8Array = bucketKey(PRIVATE_BUCKET, ascii("savedIndex"));
 
 /** The range of Kvorum's private rows, without the index pages. */
 export const PRIVATE_ROWS: StoreRange = {
@@ -54,7 +55,7 @@ export function pageRange({ place, pages }: SavedIndexHeader): StoreRange {
 
 /** Reads the header. Returns undefined if no index was saved, or if it has another format. */
 export async function readSavedIndexHeader(store: RowStore): Promise<SavedIndexHeader | undefined> {
-  const [row] = await store.getMany([bucketKey(PRIVATE_BUCKET, HEADER_KEY)]);
+  const [row] = await store.getMany([SAVED_INDEX_KEY]);
   return parseHeader(row);
 }
 
@@ -73,7 +74,7 @@ function parseHeader(row: Uint8Array | undefined): SavedIndexHeader | undefined 
  */
 export async function usableSavedIndex(store: Store): Promise<SavedIndexHeader | undefined> {
   const compactions = [META.scheduledCompactRevision, META.finishedCompactRevision];
-  const rows = [bucketKey(PRIVATE_BUCKET, HEADER_KEY), ...compactions.map((name) => bucketKey("meta", name))];
+  const rows = [SAVED_INDEX_KEY, ...compactions.map((name) => bucketKey("meta", name))];
   const [storedHeader, ...compactionRows] = await store.getMany(rows);
   const header = parseHeader(storedHeader);
   const isOutdated = compactionRows.some((row) => header && row && must(decodeRevision(row)).main > header.revision);
@@ -82,7 +83,7 @@ export async function usableSavedIndex(store: Store): Promise<SavedIndexHeader |
 
 export function savedIndexHeaderRow(header: SavedIndexHeader): StoreOperation {
   return {
-    key: bucketKey(PRIVATE_BUCKET, HEADER_KEY),
+    key: SAVED_INDEX_KEY,
     value: ascii(JSON.stringify({ format: FORMAT_VERSION, ...header })),
   };
 }

@@ -2,8 +2,8 @@ import type { Pins } from "../../lib/base/pins.ts";
 
 /** The memory that background work may make the open scans keep. */
 const MAX_KEPT_BYTES = 16 * 1024 * 1024;
-/** The memory that an open scan needs for a changed row, in addition to its old value. */
-export const ROW_OVERHEAD_BYTES = 256;
+/** The approximate memory that an open scan needs for a changed record, whose whole pointer row it keeps. */
+export const KEPT_BYTES_PER_RECORD = 256;
 
 /**
  * Limits how many rows a background task changes while a snapshot or a hash is scanning the store. An open scan keeps

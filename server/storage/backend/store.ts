@@ -1,22 +1,14 @@
 import type { Damage } from "../../lib/ports/damage-error.ts";
 import type { VerifyRange, VerifyStep } from "./verification.ts";
+import type { Pointers } from "./pointers.ts";
+import type { RecordId, RevisionKey } from "./revision.ts";
 
 /** One change in a batch. It is a put if it has a value, and a delete otherwise. */
 export interface StoreOperation {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
-  /** For a delete, an upper bound on the size of the deleted value, if the caller knows one. */
-  readonly deletedBytes?: number | undefined;
-  /**
-   * For the delete of a record, whether the caller knows that the store has it, and that no other operation of the batch
-   * changes it. The store then need not look it up.
-   */
+  /** For the delete of a record, whether the caller knows that the store has it. */
   readonly isStored?: boolean | undefined;
-  /**
-   * For the delete of a record, whether the batch leaves no record from this key on. The store then appends the records
-   * of those revisions like new ones.
-   */
-  readonly endsRecords?: boolean | undefined;
 }
 
 export type StoreRow = readonly [key: Uint8Array, value: Uint8Array];
@@ -57,7 +49,7 @@ export interface RowStore {
    * Returns the values in the order of the keys, with undefined for a missing key. The values may share memory, so copy
    * a value before keeping it for long.
    */
-  getMany(keys: readonly Uint8Array[], options?: LookupOptions): Promise<readonly (Uint8Array | undefined)[]>;
+  getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]>;
   /**
    * Writes a batch atomically, ordered after every earlier write. With `sync`, this write and all earlier ones survive
    * a power failure. A power failure after a write without `sync` may leave the store unusable.
@@ -86,20 +78,27 @@ export interface RowStore {
   close(): Promise<void>;
 }
 
-export interface LookupOptions {
-  /** Whether a record that damage hides may count as missing. To prove that one is missing takes a short scan. */
-  readonly trustsMisses?: boolean;
-}
-
 export interface ScanOptions {
   /** Whether the scan reads no value files, and returns pointers (`value-pointer`) in place of their records. */
   readonly keepsPointers?: boolean;
 }
 
-/** A member's store, which may keep large records in value files beside its rows. */
+/** A member's store, which keeps its records in value files beside its rows. */
 export interface Store extends RowStore {
-  /** Checks whether rows of an older format still lack their checksums. */
-  readonly hasUncheckedRows?: () => boolean;
+  /** Yields the pointers of a range of records in batches, as a scan would see them. It reads no record. */
+  pointers(range: StoreRange, nextRowLimit?: () => number | undefined): AsyncIterable<Pointers>;
   /** Collects garbage in the value files until `hasFreeSpace(bytes)` holds, or until it can free nothing more. */
   reclaim(bytes: number): Promise<void>;
+  /** Only a store of an older format has this. It writes a copy in the current format to a folder, or continues one. */
+  readonly migrate?: (folder: string, hooks: MigrationHooks) => Promise<void>;
+}
+
+/** What a migration needs from the state that was loaded from the old store. */
+export interface MigrationHooks {
+  /** The size of all records with their keys. */
+  readonly recordBytes: number;
+  /** Returns the next few thousand records from one on, according to the key index. */
+  readonly listRecords: (from: RecordId) => readonly RevisionKey[];
+  /** Called with the part of `recordBytes` that is done. */
+  readonly onProgress: (bytes: number) => void;
 }

@@ -91,9 +91,9 @@ export class WriteBuffer {
    * Deletes a record. A record that is still in the active generation is dropped from it. For any other record, a
    * deletion is buffered.
    */
-  deleteRevision(main: Revision, sub: number, storeKey: Uint8Array, deletedBytes?: number, isStored?: boolean): void {
+  deleteRevision(main: Revision, sub: number, storeKey: Uint8Array, isStored?: boolean): void {
     if (this.#active.revisions.remove(main, sub)) return;
-    this.#active.deletions.push({ key: storeKey, value: undefined, deletedBytes, isStored });
+    this.#active.deletions.push({ key: storeKey, value: undefined, isStored });
     this.#active.otherBytes += storeKey.length;
   }
 

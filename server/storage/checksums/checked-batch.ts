@@ -1,82 +1,51 @@
-import { INDEX_PAGES_FROM, KEY_PREFIX } from "../backend/buckets.ts";
+import { INDEX_PAGES_FROM } from "../backend/buckets.ts";
 import type { RowStore, StoreOperation } from "../backend/store.ts";
 import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
-import { equalBytes } from "../../lib/base/bytes.ts";
 import { DamageError } from "../../lib/ports/damage-error.ts";
-import type { GroupEditor } from "./group-editor.ts";
-import { fingerprint, keyChecksum, withChecksum } from "./row-checksum.ts";
+import { GroupEditor } from "./group-editor.ts";
+import { fingerprint, withChecksum } from "./row-checksum.ts";
 import { LargeMap } from "../../lib/base/large-map.ts";
+import { hasDigest, type RowGroups } from "./row-groups.ts";
 
-/** The rows and the bytes that get their checksums in one event-loop iteration. */
+/** The rows that are examined in one event-loop iteration. */
 const SLICE_ROWS = 2000;
-const SLICE_BYTES = 4 * 1024 * 1024;
 /** The number of rows that are looked up in one call. The pages of a saved index are large, so they go one at a time. */
 const LOOKUP_ROWS = 256;
 const INDEX_PAGES = byteString(INDEX_PAGES_FROM);
 
 export interface BatchContext {
   readonly rows: Pick<RowStore, "getMany">;
-  readonly editor: GroupEditor;
+  readonly groups: RowGroups;
   readonly nextIteration: () => Promise<void>;
 }
 
 /**
- * Returns the operations with checksums, and changes the digests to match. Nearly all operations append a record or
- * delete one that is known to exist. For any other, the digest needs the row that it replaces, which is looked up.
+ * Returns the operations with checksums and with the changed digests, and the groups after them. A digest needs the row
+ * that an operation replaces, which is looked up.
  */
 export async function checkedBatch(
   operations: readonly StoreOperation[],
-  context: BatchContext,
-): Promise<StoreOperation[]> {
-  const { editor, nextIteration } = context;
+  { rows, groups, nextIteration }: BatchContext,
+): Promise<{ readonly batch: readonly StoreOperation[]; readonly groups: RowGroups }> {
   const batch: StoreOperation[] = [];
-  const others = new LargeMap<StoreOperation>();
-  let areRecordsInOrder = true;
-  let [sliceRows, sliceBytes] = [0, 0];
-  for (const operation of operations) {
-    const { key, value } = operation;
-    if (value && key[0] === KEY_PREFIX && areRecordsInOrder && editor.canAppend(key)) {
-      const keyCrc = keyChecksum(key);
-      const row = withChecksum(key, value, keyCrc);
-      editor.append(key, keyCrc, row.length);
-      batch.push({ key, value: row });
-      sliceBytes += row.length;
-    } else if (operation.isStored === true) {
-      editor.remove(byteString(key), keyChecksum(key));
-      batch.push(operation);
-    } else {
-      others.set(byteString(key), operation);
-      if (operation.endsRecords === true) editor.endRecordsBefore(key);
-      areRecordsInOrder &&= key[0] !== KEY_PREFIX;
-    }
-    if (++sliceRows < SLICE_ROWS && sliceBytes < SLICE_BYTES) continue;
-    [sliceRows, sliceBytes] = [0, 0];
-    await nextIteration();
+  const checked = new LargeMap<StoreOperation>();
+  for (const [index, operation] of operations.entries()) {
+    if (hasDigest(groups, operation.key)) checked.set(byteString(operation.key), operation);
+    else batch.push(operation);
+    if ((index + 1) % SLICE_ROWS === 0) await nextIteration();
   }
-  await replaceRows(others, batch, context);
-  return batch;
-}
-
-async function replaceRows(
-  operations: LargeMap<StoreOperation>,
-  batch: StoreOperation[],
-  { rows, editor }: BatchContext,
-): Promise<void> {
-  const checked: (readonly [ByteString, StoreOperation])[] = [];
-  for (const entry of operations) {
-    if (editor.isChecked(entry[0])) checked.push(entry);
-    else batch.push(entry[1]);
-  }
-  for (const slice of lookupSlices(checked)) {
+  const editor = new GroupEditor(groups);
+  for (const slice of lookupSlices([...checked])) {
     const replaced = await replacedRows(rows, slice);
     for (const [index, [name, { key, value }]] of slice.entries()) {
-      const previous = replaced[index] ?? (editor.mayBeAppended(name) ? findValue(batch, key) : undefined);
+      const previous = replaced[index];
       if (previous) editor.remove(name, fingerprint(key, previous));
       const row = value && withChecksum(key, value);
-      if (row) editor.add(key, fingerprint(key, row), row.length);
+      if (row) editor.add(name, fingerprint(key, row), row.length);
       batch.push({ key, value: row });
     }
   }
+  return { batch, groups: editor.finish(batch) };
 }
 
 function* lookupSlices<Entry extends readonly [ByteString, StoreOperation]>(
@@ -102,8 +71,4 @@ function replacedRows(
     if (entries.length === 1) return [undefined];
     return (await Promise.all(entries.map((entry) => replacedRows(rows, [entry])))).flat();
   });
-}
-
-function findValue(operations: readonly StoreOperation[], key: Uint8Array): Uint8Array | undefined {
-  return operations.find((operation) => equalBytes(operation.key, key))?.value;
 }

@@ -1,12 +1,11 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
-import { damageOfRow, type KeyBounds } from "../backend/damaged-rows.ts";
+import { damageOfRow } from "../backend/damaged-rows.ts";
 import type { RowStore, StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 import { compareBytes } from "../../lib/base/bytes.ts";
 import { isUnreadable, type Damage } from "../../lib/ports/damage-error.ts";
 import { fingerprint, keyChecksum, verifiedValue } from "./row-checksum.ts";
 import { findGroup, groupEnd, GROUPS_END, type RowGroup, type RowGroups } from "./row-groups.ts";
-import { must } from "../../lib/base/assert.ts";
 
 /** A read from the row store has at least this row limit, because it takes several of them to complete a group. */
 const MIN_READ_ROWS = 128;
@@ -19,7 +18,6 @@ export interface CheckedView {
   readonly rows: Pick<RowStore, "scan">;
   readonly groups: RowGroups;
   readonly folder: string;
-  readonly verifyUnchecked: ((bounds: KeyBounds) => Promise<void>) | undefined;
   /** Reports damage, and returns the error to throw. */
   readonly onDamage: (damage: Damage) => Error;
 }
@@ -39,7 +37,6 @@ export class CheckedScan implements StoreScan {
   readonly #rows: StoreScan;
   #reader: GroupReader;
   #ready: StoreRow[] = [];
-  #readUpTo: ByteString = "";
   #failure: unknown;
 
   constructor(view: CheckedView, range: StoreRange) {
@@ -88,31 +85,14 @@ export class CheckedScan implements StoreScan {
   async #read(byteLimit: number, rowLimit: number | undefined): Promise<void> {
     const reader = this.#reader;
     const rows = await this.#rows.next(byteLimit, rowLimit);
-    if (!this.#view.groups.isComplete) await this.#verifyUnchecked(rows);
     for (const row of rows) reader.add(row, this.#ready);
     if (rows.length > 0) reader.releaseUnheld(this.#ready);
     else while (reader.position <= this.#lastGroup) reader.finishGroup(this.#ready);
   }
 
-  /** Has everything from the last read to the end of these rows verified, unless it is all in checked groups. */
-  async #verifyUnchecked(rows: readonly StoreRow[]): Promise<void> {
-    const { groups, verifyUnchecked } = this.#view;
-    // Damage may have changed any key, so the bounds cannot rely on the first and the last.
-    const keys = [
-      this.#readUpTo,
-      ...(rows.length > 0 ? rows.map(([key]) => byteString(key)) : [byteString(this.#to)]),
-    ].toSorted();
-    const [first, last] = [must(keys[0]), must(keys.at(-1))];
-    const met = groups.list.slice(findGroup(groups.list, first), findGroup(groups.list, last) + 1);
-    if (met.some(({ isChecked }) => !isChecked))
-      await verifyUnchecked?.({ first: bytesOf(first), last: bytesOf(last) });
-    this.#readUpTo = last;
-  }
-
   #readerFrom(from: Uint8Array): GroupReader {
     const start = this.#startOf(byteString(from));
     this.#rows.rewind(bytesOf(start));
-    this.#readUpTo = start;
     return new GroupReader(this.#view, findGroup(this.#view.groups.list, start), { from, to: this.#to });
   }
 

@@ -37,8 +37,8 @@ export function storedChecksum(row: Uint8Array): number {
 }
 
 /**
- * Returns what a stored row adds to the sum of its group. A record never changes, so only its key counts, and a
- * compaction can delete it without reading it. Any other row also counts with its value, so that an outdated one shows.
+ * Returns what a stored row adds to the sum of its group. A record of an older format counts only with its key.
+ * Any other row also counts with its value, so that an outdated one shows.
  */
 export function fingerprint(key: Uint8Array, row: Uint8Array, keyCrc = keyChecksum(key)): number {
   return key[0] === KEY_PREFIX ? keyCrc : keyCrc + storedChecksum(row);

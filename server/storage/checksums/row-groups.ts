@@ -1,4 +1,12 @@
-import { BUCKETS, bucketRange, DIGESTS_PREFIX, INDEX_PAGES_FROM, VALUE_FILES_PREFIX } from "../backend/buckets.ts";
+import {
+  bucketRange,
+  BUCKETS,
+  DIGESTS_PREFIX,
+  DIRECTORY_PREFIX,
+  INDEX_PAGES_FROM,
+  POINTER_ROWS_PREFIX,
+  VALUE_FILES_PREFIX,
+} from "../backend/buckets.ts";
 import { forEachRow } from "../backend/read-ahead.ts";
 import type { RowStore, StoreOperation, StoreRange } from "../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
@@ -37,7 +45,7 @@ export const GROUPS_END: ByteString = String.fromCharCode(DIGESTS_PREFIX);
 export const DIGEST_ROWS: StoreRange = { from: bytesOf(GROUPS_END), to: Uint8Array.of(DIGESTS_PREFIX + 1) };
 
 /** A group always begins at each of these keys, so damage to one kind of row does not keep another from being read. */
-export const FIXED_BOUNDARIES: readonly ByteString[] = [
+const FIXED_BOUNDARIES: readonly ByteString[] = [
   Uint8Array.of(0),
   INDEX_PAGES_FROM,
   Uint8Array.of(VALUE_FILES_PREFIX),
@@ -46,10 +54,24 @@ export const FIXED_BOUNDARIES: readonly ByteString[] = [
 
 const GROUP_BYTES = 13;
 
-/** Returns the groups of a store that has none yet. Only those of an empty store begin as checked. */
+/** Only a store of the current format has a group that begins here. */
+const DIRECTORY_FROM: ByteString = String.fromCharCode(DIRECTORY_PREFIX);
+
+/** Returns the groups of a new store. Without `isChecked`, they describe a store that has no checksums. */
 export function firstGroups(isChecked: boolean): RowGroups {
-  const list = FIXED_BOUNDARIES.map((from) => emptyGroup(from, isChecked));
+  const list = [...FIXED_BOUNDARIES, DIRECTORY_FROM].toSorted().map((from) => emptyGroup(from, isChecked));
   return { list, lastRecord: "", total: totalOf(list), isComplete: isChecked };
+}
+
+/** Checks whether the groups are those of a store with pointer rows. */
+export function isCurrentFormat({ list }: RowGroups): boolean {
+  return list[findGroup(list, DIRECTORY_FROM)]?.from === DIRECTORY_FROM;
+}
+
+/** Checks whether a digest covers the row with this store key. */
+export function hasDigest({ list, isComplete }: RowGroups, key: Uint8Array): boolean {
+  if (key[0] === POINTER_ROWS_PREFIX) return false;
+  return isComplete || list[findGroup(list, byteString(key))]?.isChecked === true;
 }
 
 export function emptyGroup(from: ByteString, isChecked = true): RowGroup {
@@ -73,7 +95,7 @@ export function groupEnd(list: readonly RowGroup[], position: number): ByteStrin
 }
 
 /** Returns what a group adds to `total`. */
-export function weight({ isChecked, count, sum }: RowGroup): number {
+function weight({ isChecked, count, sum }: RowGroup): number {
   return isChecked ? sum + count : 1;
 }
 
@@ -97,10 +119,9 @@ export function damagedDigestsError(folder: string): DamageError {
   return new DamageError("open", { file: folder, reason: "the digests of the store's rows are corrupt" });
 }
 
-/** Returns the operation that stores a group, or that deletes the one that began at `from`. */
-export function groupOperation(from: ByteString, group: RowGroup | undefined): StoreOperation {
-  const key = bytesOf(GROUPS_END + from);
-  if (!group) return { key, value: undefined };
+/** Returns the operation that stores a group. */
+export function groupOperation(group: RowGroup): StoreOperation {
+  const key = bytesOf(GROUPS_END + group.from);
   const value = new Uint8Array(GROUP_BYTES);
   value[0] = Number(group.isChecked);
   writeUint32(value, 1, group.count);

@@ -1,4 +1,4 @@
-import { bucketRange, KEY_PREFIX } from "../backend/buckets.ts";
+import { bucketRange, KEY_PREFIX, keyAfter } from "../backend/buckets.ts";
 import { overlaps, type CopiedRows, type DamagedRows } from "../backend/damaged-rows.ts";
 import { firstRows, forEachRow } from "../backend/read-ahead.ts";
 import type { RowStore, StoreOperation, StoreRow } from "../backend/store.ts";
@@ -113,12 +113,12 @@ async function stripGroup(
       return { key, value };
     });
     await copy.write(operations, { sync: false });
-    from = concatBytes([must(rows.at(-1))[0], Uint8Array.of(0)]);
+    from = keyAfter(must(rows.at(-1))[0]);
   }
 }
 
 /** Returns a row's key and value if one bit has flipped in them or in the checksum. */
-function correctedRow([key, row]: StoreRow): StoreRow | undefined {
+export function correctedRow([key, row]: StoreRow): StoreRow | undefined {
   if (row.length < CHECKSUM_BYTES || row.length > MAX_CORRECTED_BYTES) return undefined;
   const bytes = concatBytes([key, valueOf(row)]);
   if (!correctFlippedBit(bytes.subarray(1), storedChecksum(row) ^ must(key[0]))) return undefined;

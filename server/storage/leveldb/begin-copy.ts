@@ -3,8 +3,8 @@ import { writeDurableFile } from "../disk/durable-file.ts";
 import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import { encodeManifest, readManifest } from "./leveldb-manifest.ts";
 import { LOCK_FOLDER } from "./prepare-files.ts";
-import { LINKS_FOLDER, replacedTables } from "./migration/linked-tables.ts";
 import { rejectDamagedTables } from "./leveldown-damage.ts";
+import { LINKS_FOLDER, replacedTables } from "./recorded-damage.ts";
 
 /**
  * Begins to copy a closed store to an empty folder, and returns the names of the files that remain to be copied. The

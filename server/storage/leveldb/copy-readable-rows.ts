@@ -1,17 +1,16 @@
 import { join } from "node:path";
 import type { CopiedRows, DamagedRows, KeyBounds } from "../backend/damaged-rows.ts";
 import type { RowStore, StoreOperation } from "../backend/store.ts";
-import { concatBytes } from "../../lib/base/bytes.ts";
 import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { readDamagedRows } from "./migration/damaged-rows-file.ts";
 import { LeveldbCursor } from "./leveldb-cursor.ts";
 import { LogInspector } from "./leveldb-log.ts";
 import { manifestPath, readManifest, type Manifest } from "./leveldb-manifest.ts";
 import { findDamagedBlocks, liveLogs } from "./leveldown-damage.ts";
 import { PUT, readTableRows } from "./read-table-rows.ts";
 import { firstRows } from "../backend/read-ahead.ts";
-import { replacedTables } from "./migration/linked-tables.ts";
+import { keyAfter } from "../backend/buckets.ts";
+import { readDamagedRows, replacedTables } from "./recorded-damage.ts";
 
 /** A batch begins with its sequence number and its number of operations. */
 const BATCH_HEADER_BYTES = 12;
@@ -64,22 +63,25 @@ async function findManifest(folder: string, names: readonly string[]): Promise<M
 /** Returns whether the log was readable to its end. */
 async function copyLog(path: string, into: RowStore): Promise<boolean> {
   const inspector = new LogInspector();
-  for await (const batches of inspector.read(path)) {
-    const operations: StoreOperation[] = [];
-    for (const batch of batches) {
-      for (const cursor = new LeveldbCursor(batch.subarray(BATCH_HEADER_BYTES)); !cursor.isDone;) {
-        const [type, key] = [cursor.varint(), cursor.bytes()];
-        operations.push({ key, value: type === PUT ? cursor.bytes() : undefined });
-      }
-    }
-    await into.write(operations, { sync: false });
-  }
+  for await (const batches of inspector.read(path))
+    await into.write(
+      batches.flatMap((batch) => [...batchOperations(batch)]),
+      { sync: false },
+    );
   return inspector.isIntact;
+}
+
+/** Yields the operations of a batch in LevelDB's log. */
+export function* batchOperations(batch: Uint8Array): Generator<StoreOperation> {
+  for (const cursor = new LeveldbCursor(batch.subarray(BATCH_HEADER_BYTES)); !cursor.isDone;) {
+    const [type, key] = [cursor.varint(), cursor.bytes()];
+    yield { key, value: type === PUT ? cursor.bytes() : undefined };
+  }
 }
 
 async function clear(store: RowStore, { first, last }: KeyBounds): Promise<void> {
   for (let from: Uint8Array | undefined = first; from;) {
-    const rows = await firstRows(store, { from, to: concatBytes([last, Uint8Array.of(0)]) }, CLEAR_BYTES);
+    const rows = await firstRows(store, { from, to: keyAfter(last) }, CLEAR_BYTES);
     const keys: readonly Uint8Array[] = rows.map(([key]) => key);
     await store.write(
       keys.map((key) => ({ key, value: undefined })),

@@ -26,7 +26,7 @@ const MAX_CONCURRENT_READS = 2;
  */
 const SLICE_BYTES = 4 * 1024 * 1024;
 const MIN_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
-/** Sorts after every key, because all keys begin with a bucket name in ASCII. */
+/** Sorts after every key, because no revision begins with 0xff. */
 export const LAST_KEY = Buffer.alloc(16, 0xff);
 
 const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };

@@ -1,4 +1,4 @@
-import { overlaps, type DamagedRows, type KeyBounds } from "../backend/damaged-rows.ts";
+import type { DamagedRows, KeyBounds } from "../backend/damaged-rows.ts";
 import { VERIFY_STEP_BYTES } from "../backend/verification.ts";
 import { compareBytes, concatBytes, equalBytes } from "../../lib/base/bytes.ts";
 import { crc32c } from "../../lib/base/crc32c.ts";
@@ -33,8 +33,6 @@ export interface TableChunk {
 export interface TableReadOptions {
   /** Whether to skip the filter, which only speeds up lookups. */
   readonly skipsFilter?: boolean;
-  /** Limits the reading to the blocks that may hold these keys. */
-  readonly within?: KeyBounds | undefined;
   /** May change a block that does not match its checksum, so that it does. Returns whether it succeeded. */
   readonly repair?: (bytes: Uint8Array, crc: number, damage: Damage) => boolean;
 }
@@ -117,7 +115,6 @@ class TableReader {
       const handle = readHandle(new LeveldbCursor(value));
       const block = { ...handle, first, last };
       first = last;
-      if (this.#options.within && !overlaps(block, this.#options.within)) continue;
       run.push(block);
       if (handle.offset + handle.length - (run[0]?.offset ?? 0) < VERIFY_STEP_BYTES) continue;
       yield await this.#readRun(run);

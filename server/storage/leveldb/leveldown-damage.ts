@@ -29,12 +29,11 @@ export async function checkManifestAndLogs(folder: string): Promise<Manifest | u
 export async function rejectDamagedTables(
   tables: readonly TableFile[],
   isFatal: (block: DamagedBlock) => boolean = () => true,
-): Promise<undefined> {
+): Promise<void> {
   for (const table of tables) {
     const found = (await findDamagedBlocks(table)).find(isFatal);
     if (found) throw new DamageError("open", found.damage);
   }
-  return undefined;
 }
 
 /** Returns the newest tables, until they add up to the bytes that a starting member reads at most. */
@@ -80,11 +79,10 @@ export function withRecoveryAdvice(error: unknown, folder: string): unknown {
   return new DamageError(error.operation, { file: folder, reason: messageOf(error.cause) });
 }
 
-/** Returns the damaged blocks of a table. With `within`, it reads only those that may hold such keys. */
-export async function findDamagedBlocks(table: TableFile, within?: KeyBounds): Promise<readonly DamagedBlock[]> {
+/** Returns the damaged blocks of a table. */
+export async function findDamagedBlocks(table: TableFile): Promise<readonly DamagedBlock[]> {
   const found: DamagedBlock[] = [];
-  for await (const { damaged } of readTable(table, { within, skipsFilter: within !== undefined }))
-    found.push(...damaged);
+  for await (const { damaged } of readTable(table)) found.push(...damaged);
   return found;
 }
 

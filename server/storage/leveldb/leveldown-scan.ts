@@ -4,7 +4,7 @@ import type { StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
 import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
 import { plainBytes } from "../../lib/base/bytes.ts";
 import { callLeveldown } from "../leveldown/leveldown-database.ts";
-import { RECORD_RANGE, ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
+import { ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
 import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 
 /**
@@ -17,8 +17,6 @@ export interface ScanOptions {
   readonly folder: string;
   readonly range: StoreRange;
   readonly open: (span: KeySpan, rowLimit?: number) => LevelDownIterator;
-  /** Returns the key at which an iterator that begins at `from` must stop, because damaged rows begin there. */
-  readonly nextDamage: (from: ByteString) => ByteString | undefined;
   /** The write that was in progress when the scan was opened. The scan's view includes it. */
   readonly pendingWrite: Promise<void> | undefined;
   /** Runs a read once a slot in libuv's thread pool is available and the database is open. */
@@ -26,12 +24,6 @@ export interface ScanOptions {
   readonly onClosed: (scan: LeveldownScan) => void;
   /** Reports a read error and rethrows it. */
   readonly onUnreadable: (error: unknown) => never;
-}
-
-/** An iterator and the end of its range. */
-interface Cursor {
-  readonly iterator: LevelDownIterator;
-  readonly to: ByteString | undefined;
 }
 
 /**
@@ -50,7 +42,7 @@ export class LeveldownScan implements StoreScan {
   readonly #closed = Promise.withResolvers<void>();
   /** The first key that has not been returned; undefined at the end. */
   #position: ByteString | undefined;
-  #cursor: Cursor | undefined;
+  #iterator: LevelDownIterator | undefined;
   #reading: Promise<unknown> = Promise.resolve();
   #iteratorReleased: Promise<void> = Promise.resolve();
   #isAborted = false;
@@ -89,28 +81,20 @@ export class LeveldownScan implements StoreScan {
     return slice;
   }
 
-  /** Reads the current rows, except for the records that were appended after the scan was opened. */
   async #readCurrentRows(from: ByteString, byteLimit: number, rowLimit: number | undefined): Promise<ScanSlice> {
-    const { span, appendedFrom } = this.history;
-    if (this.history.isAppended(from)) {
-      void this.release();
-      return { rows: [], next: minKey(RECORD_RANGE.to, span.to) };
-    }
-    const end = appendedFrom !== undefined && from < appendedFrom ? minKey(appendedFrom, span.to) : span.to;
-    const damageFrom = this.#options.nextDamage(from);
-    const to = damageFrom === undefined ? end : minKey(damageFrom, end);
+    const { to } = this.history.span;
     // leveldown limits rows only for a whole iterator, so a slice with a row limit has an iterator of its own.
     if (rowLimit !== undefined) void this.release();
-    const cursor = (this.#cursor ??= { iterator: this.#options.open({ from, to }, rowLimit), to });
+    const iterator = (this.#iterator ??= this.#options.open({ from, to }, rowLimit));
     const reading = callLeveldown<ReadResult>("scan", this.#options.folder, (done) =>
-      readRows(cursor.iterator, [], byteLimit, done),
+      readRows(iterator, [], byteLimit, done),
     );
     this.#reading = reading.catch(() => undefined);
     const { rows, isComplete } = await reading.catch(this.#options.onUnreadable);
     const last = rows.at(-1);
     if (isComplete || rowLimit !== undefined) void this.release();
     const hasMore = last && (!isComplete || rows.length === rowLimit);
-    return { rows, next: hasMore ? `${byteString(last[0])}\0` : cursor.to };
+    return { rows, next: hasMore ? `${byteString(last[0])}\0` : to };
   }
 
   #throwIfAborted(): void {
@@ -119,11 +103,11 @@ export class LeveldownScan implements StoreScan {
 
   /** Closes the current iterator once its read has finished. The next read opens a new iterator. Never rejects. */
   release(): Promise<void> {
-    const cursor = this.#cursor;
-    if (!cursor) return this.#iteratorReleased;
-    this.#cursor = undefined;
+    const iterator = this.#iterator;
+    if (!iterator) return this.#iteratorReleased;
+    this.#iterator = undefined;
     this.#iteratorReleased = Promise.all([this.#iteratorReleased, this.#reading]).then(
-      () => new Promise((resolve) => cursor.iterator.end(() => resolve())),
+      () => new Promise((resolve) => iterator.end(() => resolve())),
     );
     return this.#iteratorReleased;
   }
@@ -149,10 +133,6 @@ export class LeveldownScan implements StoreScan {
     this.#options.onClosed(this);
     this.#closed.resolve();
   }
-}
-
-function minKey(key: ByteString, other: ByteString | undefined): ByteString {
-  return other !== undefined && other < key ? other : key;
 }
 
 interface ReadResult {

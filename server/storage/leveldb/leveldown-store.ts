@@ -15,14 +15,13 @@ import { savePreviousValues } from "./save-previous-values.ts";
 import { openDatabase, callLeveldown } from "../leveldown/leveldown-database.ts";
 import { LeveldownScan } from "./leveldown-scan.ts";
 import { LogWatch } from "./log-watch.ts";
-import { prepareFiles } from "./prepare-files.ts";
+import { prepareFiles, type TableCheck } from "./prepare-files.ts";
 import { RoutineReopener } from "./routine-reopener.ts";
 import { storeOptions } from "./store-options.ts";
 import { RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 import { LeveldownVerifier } from "./leveldown-verifier.ts";
 import { rejectDamagedTables, withRecoveryAdvice } from "./leveldown-damage.ts";
-import type { RowGuard, TableCheck } from "./row-guard.ts";
 
 /** How many bytes a scan reads ahead in one thread pool call. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
@@ -53,11 +52,11 @@ export async function openLeveldownStore(
   memberOptions?: MemberStoreOptions,
   checkTables: TableCheck = (manifest) => rejectDamagedTables(manifest.tables),
 ): Promise<RowStore> {
-  const guard = await prepareFiles(folder, checkTables, memberOptions?.logger);
+  await prepareFiles(folder, checkTables, memberOptions?.logger);
   const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);
   });
-  return new LeveldownStore(folder, database, memberOptions, guard);
+  return new LeveldownStore(folder, database, memberOptions);
 }
 
 /**
@@ -82,7 +81,6 @@ class LeveldownStore implements RowStore {
   readonly #memberOptions: MemberStoreOptions | undefined;
   readonly #scans = new Set<LeveldownScan>();
   readonly #lookups = new Set<Promise<unknown>>();
-  readonly #guard: RowGuard | undefined;
   readonly #verifier: LeveldownVerifier;
   readonly #handle: DatabaseHandle;
   readonly #reopener: RoutineReopener | undefined;
@@ -98,20 +96,14 @@ class LeveldownStore implements RowStore {
   /** The full disk that last caused the database to be reopened. */
   #lastFailure: unknown;
 
-  constructor(
-    folder: string,
-    database: LevelDown,
-    memberOptions: MemberStoreOptions | undefined,
-    guard: RowGuard | undefined,
-  ) {
-    this.#guard = guard;
+  constructor(folder: string, database: LevelDown, memberOptions: MemberStoreOptions | undefined) {
     this.#folder = folder;
     this.#memberOptions = memberOptions;
     this.#handle = new DatabaseHandle(folder, database, {
       reservedSpace: memberOptions?.reservedSpace,
       releaseSnapshots: () => this.#releaseSnapshots(),
     });
-    this.#verifier = new LeveldownVerifier(folder, guard, () =>
+    this.#verifier = new LeveldownVerifier(folder, () =>
       this.#handle.read(async () => {
         if (this.#isClosed) throw storeClosedError("verify", folder);
         return this.#handle.database.getProperty("leveldb.sstables");
@@ -133,8 +125,6 @@ class LeveldownStore implements RowStore {
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
     if (keys.length === 0) return [];
-    const damageError = this.#guard?.lookupError(keys);
-    if (damageError) this.#reportUnreadable(damageError);
     const values = await this.#handle.read(() => this.#lookUp(keys));
     collectYoungAfter(values.reduce((sum, value) => sum + (value?.length ?? 0), 0));
     return values.map((value) => value && plainBytes(value));
@@ -237,11 +227,8 @@ class LeveldownStore implements RowStore {
       open: ({ from, to }, limit = -1) => {
         if (this.#isClosed) throw storeClosedError("scan", this.#folder);
         const bounds = { gte: asBuffer(bytesOf(from)), ...(to !== undefined && { lt: asBuffer(bytesOf(to)) }) };
-        const damageError = this.#guard?.scanError(bounds.gte, bounds.lt ?? LAST_KEY);
-        if (damageError) this.#reportUnreadable(damageError);
         return this.#handle.database.iterator({ ...bounds, limit, highWaterMark: SCAN_READ_AHEAD_BYTES });
       },
-      nextDamage: (from) => this.#guard?.nextDamage(from),
       pendingWrite: this.#pendingWrite,
       read: (read) => this.#handle.read(read),
       onClosed: (closed) => this.#scans.delete(closed),

@@ -5,18 +5,15 @@ import { nodeDisk } from "../disk/node-disk.ts";
 import { fileNumbers, manifestPath, numberedPath, readManifest, type TableFile } from "./leveldb-manifest.ts";
 import { readTable } from "./leveldb-table.ts";
 import { verifyLog } from "./leveldown-damage.ts";
-import type { RowGuard } from "./row-guard.ts";
 
 /** Verifies the files of an open LevelDB database. */
 export class LeveldownVerifier {
   readonly #folder: string;
-  readonly #guard: RowGuard | undefined;
   readonly #describeTables: () => Promise<string>;
 
   /** `describeTables` returns the database's property `leveldb.sstables`. */
-  constructor(folder: string, guard: RowGuard | undefined, describeTables: () => Promise<string>) {
+  constructor(folder: string, describeTables: () => Promise<string>) {
     this.#folder = folder;
-    this.#guard = guard;
     this.#describeTables = describeTables;
   }
 
@@ -40,8 +37,6 @@ export class LeveldownVerifier {
         if (!(error instanceof DiskError && error.code === "ENOENT")) throw error;
       }
     }
-    // Damaged rows stay damaged after LevelDB has copied them to another table.
-    yield { position, bytes: 0, damage: this.#guard?.damage ?? [] };
   }
 
   /** Returns the files that LevelDB uses and that are missing. Throws a DamageError if CURRENT or the manifest is. */
@@ -64,7 +59,6 @@ export class LeveldownVerifier {
     for await (const { bytes, damaged } of readTable(table)) {
       // `findLostFiles` tells a lost table from one that a compaction has replaced.
       if (bytes === 0 && !(await nodeDisk.exists(table.path))) return;
-      await this.#guard?.remember(damaged);
       yield { position, bytes, damage: damaged.slice(0, 1).map(({ damage }) => damage) };
     }
   }

@@ -8,23 +8,21 @@ import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk, readableFilesDisk } from "../disk/node-disk.ts";
 import { encodeManifest, manifestPath, type Manifest } from "./leveldb-manifest.ts";
 import { checkManifestAndLogs } from "./leveldown-damage.ts";
-import type { RowGuard, TableCheck } from "./row-guard.ts";
 
 /** A larger MANIFEST is rewritten, and a larger LOG is deleted. A running member keeps both files below this size. */
 export const MAX_UNTRIMMED_BYTES = 2 * 1024 * 1024;
 /** The folder through which the rewriting holds the database's lock. */
 export const LOCK_FOLDER = "rewrite-lock";
 
+/** Checks the tables before LevelDB opens them, and rejects if it must not. */
+export type TableCheck = (manifest: Manifest) => Promise<void>;
+
 /**
- * Prepares a store's files for LevelDB, and returns the result of `checkTables`. It rejects the damage that LevelDB would not
+ * Prepares a store's files for LevelDB. It rejects the damage that LevelDB would not
  * report. It also trims the files that have grown with the uptime, because LevelDB keeps every table that a MANIFEST has
  * ever listed in memory while it reads that file.
  */
-export async function prepareFiles(
-  folder: string,
-  checkTables: TableCheck,
-  logger: Logger | undefined,
-): Promise<RowGuard | undefined> {
+export async function prepareFiles(folder: string, checkTables: TableCheck, logger: Logger | undefined): Promise<void> {
   // These files may have filled the disk, so they go first.
   for (const path of ["LOG.old", "LOG"].map((name) => join(folder, name)))
     if ((await fileSize(path)) > MAX_UNTRIMMED_BYTES) await nodeDisk.remove(path);
@@ -32,11 +30,10 @@ export async function prepareFiles(
   await nodeDisk.remove(join(folder, LOCK_FOLDER));
   const manifestBytes = await manifestPath(folder).then(fileSize, () => 0);
   const isLarge = manifestBytes > MAX_UNTRIMMED_BYTES;
-  const prepare = async (): Promise<RowGuard | undefined> => {
+  const prepare = async (): Promise<void> => {
     const manifest = await checkManifestAndLogs(folder);
-    const guard = manifest && (await checkTables(manifest));
+    if (manifest) await checkTables(manifest);
     if (manifest && isLarge) await rewriteManifest(manifest);
-    return guard;
   };
   if (!isLarge) return prepare();
   logger?.info("rewriting the store's large MANIFEST", { path: folder, "size-bytes": manifestBytes });

@@ -1,13 +1,6 @@
-import { bucketRange } from "../backend/buckets.ts";
 import type { StoreRange, StoreRow } from "../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 import { SortedMap } from "../../lib/base/sorted-map.ts";
-
-/** The key range of the `key` bucket, whose rows are called records. Nearly all writes append to it. */
-export const RECORD_RANGE = {
-  from: byteString(bucketRange("key").from),
-  to: byteString(bucketRange("lease").from),
-} as const;
 
 /** The memory that a saved row needs in addition to its key and value. */
 const ROW_OVERHEAD_BYTES = 150;
@@ -30,8 +23,6 @@ export interface ScanSlice {
  */
 export class ScanHistory {
   readonly span: KeySpan;
-  /** The first key of the records that were appended after the scan was opened. These records need no undo entries. */
-  appendedFrom: ByteString | undefined;
   /** A value of undefined means that the row did not exist. */
   #previousValues = new SortedMap<{ readonly value: Uint8Array | undefined }>();
   #bytes = 0;
@@ -48,11 +39,7 @@ export class ScanHistory {
   /** Checks whether the row's value must be saved before the row is written. */
   needsPreviousValue(key: ByteString): boolean {
     const { from, to } = this.span;
-    return key >= from && (to === undefined || key < to) && !this.isAppended(key) && !this.#previousValues.get(key);
-  }
-
-  isAppended(key: ByteString): boolean {
-    return this.appendedFrom !== undefined && key >= this.appendedFrom && key < RECORD_RANGE.to;
+    return key >= from && (to === undefined || key < to) && !this.#previousValues.get(key);
   }
 
   savePreviousValue(key: ByteString, value: Uint8Array | undefined): void {

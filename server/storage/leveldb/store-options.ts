@@ -26,11 +26,11 @@ export function storeOptions(memoryBytes = machineMemoryBytes(), openFiles = ope
   return {
     // The block cache is small, because the value cache and the kernel's page cache already hold the same data.
     cacheSize: 4 * MIB,
-    // Up to two write buffers are in memory. Records arrive in key order, so additional files on level 0 cost little.
+    // Up to two write buffers are in memory.
     writeBufferSize: 4 * MIB,
     maxFileSize: 8 * MIB,
-    // Each block costs a system call when it is written, and an entry in its table's index.
-    blockSize: 16 * 1024,
+    // A full pointer row fills a block, so a lookup reads no other row, and damage to the block costs no other.
+    blockSize: 3 * 1024,
     // A lookup scans up to this many rows of a block.
     blockRestartInterval: 4,
     // Reopening a table costs several times as much as reading a record from it.

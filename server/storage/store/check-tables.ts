@@ -4,22 +4,16 @@ import { DamageError } from "../../lib/ports/damage-error.ts";
 import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
-import { isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
-import type { MemberStoreOptions } from "../leveldb/leveldown-store.ts";
-import { readDamagedRows } from "../leveldb/migration/damaged-rows-file.ts";
-import { LinkedTables, replacedTables } from "../leveldb/migration/linked-tables.ts";
-import type { UncheckedTables } from "../leveldb/migration/store-migration.ts";
-import { guardUncheckedRows } from "../leveldb/migration/unchecked-rows-guard.ts";
+import { findDamagedBlocks, isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
+import { compareBytes } from "../../lib/base/bytes.ts";
+import type { DamagedRows } from "../backend/damaged-rows.ts";
+import { readDamagedRows, replacedTables } from "../leveldb/recorded-damage.ts";
 
 /** Exists while a member has the store open, and after a crash. */
 const IN_USE_FILE = "in-use";
 
 /** A tool refuses all damage, also that which LevelDB has copied to other tables in a store without checksums. */
-export async function checkForTool(
-  folder: string,
-  manifest: Manifest,
-  tables: readonly TableFile[],
-): Promise<undefined> {
+export async function checkForTool(folder: string, manifest: Manifest, tables: readonly TableFile[]): Promise<void> {
   const recorded = await readDamagedRows(folder);
   const isLive = (file: string): boolean => manifest.tables.some(({ path }) => path === file);
   const copied = recorded.find(({ damage }) => !isLive(damage.file));
@@ -32,33 +26,32 @@ export async function checkForTool(
  * A member reads no table unless it has crashed. LevelDB aborts the process on keys that damage has put out of order, and
  * would do so after every start, without naming the file.
  */
-export async function checkForMember(folder: string, manifest: Manifest): Promise<undefined> {
+export async function checkForMember(folder: string, manifest: Manifest): Promise<void> {
   const inUse = join(folder, IN_USE_FILE);
   const suspects = (await nodeDisk.exists(inUse)) ? [...newestTables(manifest)] : [];
   for (const table of manifest.tables) if ((await fileSize(table.path)) < table.sizeBytes) suspects.unshift(table);
   await rejectDamagedTables(suspects, isDisordered);
   // LevelDB may abort as soon as it opens. The member must start even if the disk is full.
-  return writeFile(inUse, "").then(
-    () => undefined,
-    () => undefined,
-  );
+  await writeFile(inUse, "").catch(() => undefined);
 }
 
-/** Guards the tables of an older format, and keeps those that a migration still needs. */
-export async function protectUncheckedRows(
-  folder: string,
-  manifest: Manifest,
-  member: MemberStoreOptions,
-  migrates: boolean,
-): Promise<UncheckedTables> {
-  const guard = await guardUncheckedRows(folder, manifest);
-  const tables = new LinkedTables(folder, async (found) => {
-    await guard.remember(found);
-    if (found[0]) member.onUnreadable(new DamageError("read", found[0].damage));
-  });
-  // LevelDB may begin a compaction as soon as it opens.
-  if (migrates) await tables.update();
-  return { guard, tables };
+/**
+ * A member reads every table of a store whose rows lack checksums, because LevelDB would serve their wrong bytes. It
+ * accepts only the damage with which an earlier member has served, and returns what has not been repaired.
+ */
+export async function checkUncheckedRows(folder: string, manifest: Manifest): Promise<readonly DamagedRows[]> {
+  const recorded = await readDamagedRows(folder);
+  const isRecorded = ({ first, last }: DamagedRows): boolean =>
+    recorded.some((known) => compareBytes(known.first, first) <= 0 && compareBytes(last, known.last) <= 0);
+  const tables = [...manifest.tables, ...(await replacedTables(folder, manifest))];
+  await rejectDamagedTables(tables, (block) => !isRecorded(block) || isDisordered(block));
+  const damaged: DamagedRows[] = [];
+  for (const rows of recorded) {
+    const table = manifest.tables.find(({ path }) => path === rows.damage.file);
+    // If the table is gone, LevelDB has copied its wrong bytes to others.
+    if (!table || (await findDamagedBlocks(table)).length > 0) damaged.push(rows);
+  }
+  return damaged;
 }
 
 /** Records that a member has closed the store cleanly. */

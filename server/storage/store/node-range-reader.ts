@@ -1,12 +1,12 @@
 import * as fs from "node:fs";
 import { Pins } from "../../lib/base/pins.ts";
 import { storeClosedError } from "../../lib/ports/disk-error.ts";
-import type { FileRange, RangeReader } from "../../lib/ports/range-reader.ts";
+import type { FileRanges, RangeReader } from "../../lib/ports/range-reader.ts";
 import { Semaphore } from "../../lib/scheduling/semaphore.ts";
 import { isUnlinked } from "../disk/held-path.ts";
 import { callFs, readInto } from "../disk/node-disk.ts";
 import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
-import { ReadThread, type DescriptorRange } from "./read-thread.ts";
+import { ReadThread, type ReadJob } from "./read-thread.ts";
 
 /**
  * The maximum number of reads from value files in libuv's thread pool at a time, for the whole process. The pool has
@@ -36,20 +36,27 @@ export class NodeRangeReader implements RangeReader {
     this.#thread = usesThread ? new ReadThread() : undefined;
   }
 
-  async read(ranges: readonly FileRange[]): Promise<readonly Uint8Array[]> {
-    if (this.#isClosed) throw storeClosedError("read", ranges[0]?.path ?? "");
+  async read(ranges: FileRanges, pathOf: (file: number) => string): Promise<Uint8Array> {
+    if (this.#isClosed) throw storeClosedError("read", pathOf(ranges[0] ?? 0));
     const unpin = this.#readPins.pin();
     try {
-      const opened: DescriptorRange[] = [];
-      for (const { path, position, length } of ranges) {
-        const known = this.#descriptors.get(path) ?? this.#open(path);
-        opened.push({ path, position, length, descriptor: typeof known === "number" ? known : await known });
+      const job = new Float64Array(ranges);
+      let bytes = 0;
+      for (let at = 0, descriptor = 0; at < ranges.length; at += 3) {
+        if (at === 0 || ranges[at] !== ranges[at - 3]) {
+          const path = pathOf(ranges[at] as number);
+          const known = this.#descriptors.get(path) ?? this.#open(path);
+          descriptor = typeof known === "number" ? known : await known;
+        }
+        job[at] = descriptor;
+        bytes += ranges[at + 2] as number;
       }
-      const thread = ranges.length >= MIN_THREAD_RANGES ? this.#thread : undefined;
-      const results = thread ? await thread.read(opened) : [];
-      if (results.length < opened.length) await readInPool(opened, results);
-      collectYoungAfter(ranges.reduce((sum, { length }) => sum + length, 0));
-      return results;
+      const thread = ranges.length >= 3 * MIN_THREAD_RANGES ? this.#thread : undefined;
+      const [doneRanges, buffer] = (thread && (await thread.read(job))) ?? [0, Buffer.allocUnsafeSlow(bytes).buffer];
+      if (3 * doneRanges < job.length)
+        await readInPool(job, doneRanges, buffer, (index) => pathOf(ranges[3 * index] as number));
+      collectYoungAfter(bytes);
+      return new Uint8Array(buffer);
     } finally {
       unpin();
     }
@@ -93,23 +100,33 @@ export class NodeRangeReader implements RangeReader {
 }
 
 /**
- * Reads the ranges that `results` does not hold yet. A batch queues only a few reads at a time, so that a single get
- * does not wait for all reads of a large list.
+ * Reads the ranges from `first` on into their places in the buffer. A batch queues only a few reads at a time, so that a
+ * single get does not wait for all reads of a large list.
  */
-async function readInPool(ranges: readonly DescriptorRange[], results: Uint8Array[]): Promise<void> {
-  const remaining = ranges.slice(results.length);
-  const buffer = Buffer.allocUnsafeSlow(remaining.reduce((sum, { length }) => sum + length, 0)).buffer;
-  let [next, offset] = [results.length, 0];
+async function readInPool(
+  job: ReadJob,
+  first: number,
+  buffer: ArrayBuffer,
+  pathOf: (index: number) => string,
+): Promise<void> {
+  const count = job.length / 3;
+  let [next, offset] = [first, 0];
+  for (let index = 0; index < first; index++) offset += job[3 * index + 2] as number;
   const readNextRanges = async (): Promise<void> => {
-    for (let index = next++; index < ranges.length; index = next++) {
-      const range = ranges[index] as DescriptorRange;
-      const target = new Uint8Array(buffer, offset, range.length);
-      offset += range.length;
-      results[index] = await poolReads.run(() => readInto(range.path, range.descriptor, range.position, target));
+    while (next < count) {
+      const index = next++;
+      const target = new Uint8Array(buffer, offset, job[3 * index + 2]);
+      offset += target.length;
+      const read = await poolReads.run(() =>
+        readInto(pathOf(index), job[3 * index] as number, job[3 * index + 1] as number, target),
+      );
+      target.fill(0, read.length);
     }
   };
-  if (remaining.length === 1) return readNextRanges();
+  if (count - first === 1) return readNextRanges();
   // No read may be in progress when this function rejects, because the caller may then close the files.
-  const outcomes = await Promise.allSettled(remaining.slice(0, MAX_POOL_READS).map(readNextRanges));
+  const outcomes = await Promise.allSettled(
+    Array.from({ length: Math.min(count - first, MAX_POOL_READS) }, readNextRanges),
+  );
   for (const outcome of outcomes) if (outcome.status === "rejected") throw outcome.reason;
 }

@@ -1,9 +1,9 @@
 import { dirname, join } from "node:path";
 import { storeMethods } from "../backend/store-methods.ts";
-import type { Store } from "../backend/store.ts";
+import type { MigrationHooks, Store } from "../backend/store.ts";
 import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
 import type { Disk } from "../../lib/ports/disk.ts";
-import { DEFAULT_VALUE_FILE_LIMITS } from "../value-files/value-file-options.ts";
+import { DEFAULT_VALUE_FILE_LIMITS, valueFilePath, type ValueFileOptions } from "../value-files/value-file-options.ts";
 import { openValueFileStore } from "../value-files/value-file-store.ts";
 import { freeBytes } from "../disk/free-space.ts";
 import { HeldPath } from "../disk/held-path.ts";
@@ -13,9 +13,14 @@ import type { MemberStoreOptions } from "../leveldb/leveldown-store.ts";
 import { machineMemoryBytes } from "../../lib/system/machine-memory.ts";
 import { NodeRangeReader } from "./node-range-reader.ts";
 import { openRows, type OpenRows, type OpenRowsOptions } from "./open-rows.ts";
+import { unlessUnreadable } from "../../lib/ports/damage-error.ts";
+import { shareWith } from "../disk/copy-file.ts";
+import { canContinue, migrateStore } from "../old-formats/migrate-store.ts";
+import { openOldStore } from "../old-formats/old-store.ts";
+import { markAsClosed } from "./check-tables.ts";
 
-/** The pointer cache has one slot for this many bytes of memory, so it takes less than 1% of a small limit. */
-const MEMORY_PER_POINTER = 4096;
+/** The cache holds one pointer row for this many bytes of memory, so it takes less than 2% of a small limit. */
+const MEMORY_PER_CACHED_ROW = 256 * 1024;
 
 /** Opens or creates the store in a folder: LevelDB and its value files. Rejects if another process has it open. */
 export async function openDiskStore(folder: string, options: OpenRowsOptions = {}): Promise<Store> {
@@ -23,39 +28,52 @@ export async function openDiskStore(folder: string, options: OpenRowsOptions = {
 }
 
 /** Completes a store whose rows are open. The result owns them. */
-export async function withValueFiles(
-  { rows, isOldFormat, hasUncheckedRows, beforeClose, afterClose }: OpenRows,
-  folder: string,
-  member?: MemberStoreOptions,
-): Promise<Store> {
-  const cachedPointers = Math.min(DEFAULT_VALUE_FILE_LIMITS.cachedPointers, machineMemoryBytes() / MEMORY_PER_POINTER);
+export async function withValueFiles(opened: OpenRows, folder: string, member?: MemberStoreOptions): Promise<Store> {
   const rangeReader = new NodeRangeReader({ usesThread: member !== undefined });
-  const minValueBytes = isOldFormat && !member ? Infinity : DEFAULT_VALUE_FILE_LIMITS.minValueBytes;
   const heldFolder = member && new HeldPath(folder);
-  const store = await openValueFileStore(rows, {
-    folder,
-    disk: member ? diskWithReserve(holdingDisk(rangeReader), member.reservedSpace) : nodeDisk,
-    rangeReader,
-    freeBytes: () => freeBytes(folder),
-    limits: { ...DEFAULT_VALUE_FILE_LIMITS, cachedPointers, minValueBytes },
-    hasUncheckedRows,
+  const store = await (opened.isOldFormat ? openOldStore : openValueFileStore)(opened.rows, {
+    ...valueFileOptions(folder, rangeReader),
+    ...(member && { disk: diskWithReserve(holdingDisk(rangeReader), member.reservedSpace) }),
     // Without its folder, the store has nowhere else to write, and a snapshot can still read the open file.
     isLost: heldFolder && (async (path) => (await rangeReader.isLost(path)) && !(await heldFolder.isLost())),
     onFailure: member?.onUnreadable,
   }).catch(async (error: unknown) => {
     heldFolder?.close();
-    await beforeClose();
+    await opened.rows.close();
     throw error;
   });
   for (const name of member ? await nodeDisk.list(folder) : [])
     if (name.endsWith(VALUE_FILE_SUFFIX)) await rangeReader.hold(join(folder, name));
   const close = async (): Promise<void> => {
-    await beforeClose();
     await store.close();
     heldFolder?.close();
-    await afterClose();
+    if (member) await markAsClosed(folder);
   };
-  return { ...storeMethods(store), hasUncheckedRows, close };
+  const migrate: Store["migrate"] = (to, hooks) => migrateFolder(opened, folder, to, hooks);
+  return { ...storeMethods(store), close, ...(opened.isOldFormat && { migrate }) };
+}
+
+function valueFileOptions(folder: string, rangeReader: NodeRangeReader): ValueFileOptions {
+  const cachedRows = Math.min(DEFAULT_VALUE_FILE_LIMITS.cachedRows, machineMemoryBytes() / MEMORY_PER_CACHED_ROW);
+  const limits = { ...DEFAULT_VALUE_FILE_LIMITS, cachedRows };
+  return { folder, disk: nodeDisk, rangeReader, freeBytes: () => freeBytes(folder), limits, onFailure: undefined };
+}
+
+/** Starts over if the folder holds anything but an interrupted migration of the same data. */
+async function migrateFolder(old: OpenRows, from: string, to: string, hooks: MigrationHooks): Promise<void> {
+  let target = await openRows(to, {}).catch(unlessUnreadable);
+  if (!target || target.isOldFormat || !(await canContinue(old.rows, target.rows).catch(unlessUnreadable))) {
+    await target?.rows.close();
+    await nodeDisk.remove(to);
+    await nodeDisk.makeFolder(to);
+    target = await openRows(to, {});
+  }
+  const shareFile = async (file: number): Promise<void> => {
+    if (await nodeDisk.exists(valueFilePath(from, file))) await shareWith(valueFilePath(from, file), to);
+  };
+  // A value file that the old store has lost must not stop the migration.
+  const options = { ...valueFileOptions(to, new NodeRangeReader({ usesThread: false })), onFailure: () => undefined };
+  await migrateStore({ ...old, shareFile }, target.rows, options, hooks).finally(() => target.rows.close());
 }
 
 /** Returns a disk that has the reader hold each new file. A member that loses its folder can then still save a snapshot. */
@@ -74,12 +92,9 @@ function holdingDisk(reader: NodeRangeReader): Disk {
  * Returns the function that opens a running member's stores. A store that is being built from a received snapshot lies
  * directly in `snapshots`, and must neither fill the disk nor use the reserved space.
  */
-export function memberStoreOpener(
-  snapshots: string,
-  member: MemberStoreOptions,
-): (folder: string, options?: Pick<OpenRowsOptions, "migrates">) => Promise<Store> {
-  return async (folder, options) =>
+export function memberStoreOpener(snapshots: string, member: MemberStoreOptions): (folder: string) => Promise<Store> {
+  return async (folder) =>
     dirname(folder) === snapshots
       ? storeWithFreeSpaceCheck(await openDiskStore(folder), folder)
-      : openDiskStore(folder, { ...options, member });
+      : openDiskStore(folder, { member });
 }

@@ -5,22 +5,15 @@ import { must } from "../../lib/base/assert.ts";
 import type { ReadJob, ReadResult, ReadyMessage } from "./read-thread.ts";
 
 /**
- * Node cannot ask whether a range is in the page cache, so the worker times each read. A read counts as slow if it takes
- * longer than a fast disk's latency, plus the time to copy its bytes.
+ * Node cannot ask whether a range is in the page cache, so the worker times its reads in groups. A group counts as slow if
+ * each read took longer than a fast disk's latency, plus the time to copy its bytes.
  */
+const GROUP_READS = 8;
 const SLOW_READ_MS = 0.06;
 const COPIED_BYTES_PER_MS = 500_000;
-/**
- * The worker gives up on a batch if more than this fraction of its reads were slow. It ignores the first slow read,
- * because the thread may only have been descheduled.
- */
-const MAX_SLOW_SHARE = 1 / 8;
 
-/**
- * On a busy machine, cached reads are slow too. The worker therefore continues while the kernel counts no disk reads for
- * this process. Some file systems count none, so it does that only for this long.
- */
-const MAX_UNCOUNTED_MS = 5;
+/** The worker gives up after this many slow groups in a row. On a busy machine, a single one may have been descheduled. */
+const MAX_SLOW_GROUPS = 2;
 
 const port = must(parentPort ?? undefined, "this file is run as a worker");
 
@@ -35,20 +28,16 @@ function readRanges(job: ReadJob): ReadResult {
   let totalBytes = 0;
   for (let index = 0; index < ranges; index++) totalBytes += job[3 * index + 2] as number;
   const target = Buffer.allocUnsafeSlow(totalBytes);
-  const deadlineMs = performance.now() + MAX_UNCOUNTED_MS;
-  let diskReads: number | undefined;
-  const mayWaitForDisk = (): boolean => {
-    const { fsRead } = process.resourceUsage();
-    return fsRead > (diskReads ??= fsRead) || performance.now() > deadlineMs;
-  };
   let count = 0;
-  for (let offset = 0, slowReads = 0; count < ranges; count++) {
-    if (slowReads > 1 + count * MAX_SLOW_SHARE && mayWaitForDisk()) break;
+  let [offset, groupOffset, groupMs, slowGroups] = [0, 0, performance.now(), 0];
+  while (count < ranges && slowGroups < MAX_SLOW_GROUPS) {
     const length = job[3 * count + 2] as number;
-    const startMs = performance.now();
     if (!tryRead(job[3 * count] as number, job[3 * count + 1] as number, target, offset, length)) break;
-    if (performance.now() - startMs > SLOW_READ_MS + length / COPIED_BYTES_PER_MS) slowReads++;
     offset += length;
+    if (++count % GROUP_READS > 0) continue;
+    const nowMs = performance.now();
+    const isSlow = nowMs - groupMs > GROUP_READS * SLOW_READ_MS + (offset - groupOffset) / COPIED_BYTES_PER_MS;
+    [groupOffset, groupMs, slowGroups] = [offset, nowMs, isSlow ? slowGroups + 1 : 0];
   }
   return [count, target.buffer];
 }

@@ -1,6 +1,5 @@
 import type { Worker } from "node:worker_threads";
 import { Fifo } from "../../lib/base/fifo.ts";
-import type { FileRange } from "../../lib/ports/range-reader.ts";
 import { startWorker } from "../../lib/threads/start-worker.ts";
 import { after, type RunningTimer } from "../../lib/timers/after.ts";
 
@@ -11,15 +10,13 @@ const IDLE_MS = 15_000;
 /** How long the thread gets no batches after it has met ranges that are not in the page cache. */
 const COLD_MS = 100;
 
-/** A range of an open file. */
-export interface DescriptorRange extends FileRange {
-  readonly descriptor: number;
-}
+/** A batch of this many ranges waits for the thread to start, which costs less than its trips to the thread pool. */
+const MIN_WAITING_RANGES = 256;
 
 /** A batch for the worker: the descriptor, position and length of each range. */
 export type ReadJob = Float64Array;
 
-/** The worker's response: the number of ranges that it has read completely, and their bytes in order. */
+/** The worker's response: the number of ranges that it has read completely, and a buffer for all ranges. */
 export type ReadResult = readonly [count: number, buffer: ArrayBuffer];
 
 /** The worker's first message, which means that it is ready for batches. */
@@ -38,27 +35,18 @@ export class ReadThread {
   #idleTimer: RunningTimer | undefined;
   #wasUsed = false;
 
-  /** Returns the bytes of the first ranges. It may return any number of them, including none. */
-  async read(ranges: readonly DescriptorRange[]): Promise<Uint8Array[]> {
-    if (performance.now() < this.#unavailableUntilMs) return [];
+  /** Reads the first ranges. Returns undefined if the thread is not available. */
+  async read(job: ReadJob): Promise<ReadResult | undefined> {
+    if (performance.now() < this.#unavailableUntilMs) return undefined;
     const worker = (this.#worker ??= this.#start());
     this.#wasUsed = true;
-    if (!worker || !this.#isReady) return [];
-    const job = new Float64Array(3 * ranges.length);
-    for (const [index, { descriptor, position, length }] of ranges.entries()) {
-      job[3 * index] = descriptor;
-      job[3 * index + 1] = position;
-      job[3 * index + 2] = length;
-    }
+    if (!worker || (!this.#isReady && job.length < 3 * MIN_WAITING_RANGES)) return undefined;
     const result = await new Promise<ReadResult | undefined>((resolve) => {
       this.#waiters.push(resolve);
       worker.postMessage(job, []);
     });
-    if (!result) return [];
-    const [count, buffer] = result;
-    if (count < ranges.length) this.#unavailableUntilMs = performance.now() + COLD_MS;
-    let end = 0;
-    return ranges.slice(0, count).map(({ length }) => new Uint8Array(buffer, (end += length) - length, length));
+    if (result && 3 * result[0] < job.length) this.#unavailableUntilMs = performance.now() + COLD_MS;
+    return result;
   }
 
   /** Stops the thread. The next batch starts a new one. */

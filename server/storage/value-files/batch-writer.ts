@@ -1,22 +1,23 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
-import type { RowStore, StoreOperation, StoreRow } from "../backend/store.ts";
-import { decodePointer, encodePointer, isPointerRow, type ValuePointer } from "../backend/value-pointer.ts";
-import { equalBytes } from "../../lib/base/bytes.ts";
-import { unlessUnreadable } from "../../lib/ports/damage-error.ts";
+import type { RowStore, StoreOperation } from "../backend/store.ts";
+import type { ValuePointer } from "../backend/value-pointer.ts";
 import { DiskError, storeClosedError } from "../../lib/ports/disk-error.ts";
 import type { FileTable } from "./file-table.ts";
-import type { PointerCache } from "./pointer-cache.ts";
-import { isPointer, lookUpRows } from "./row-lookup.ts";
 import { ValueAppender } from "./value-appender.ts";
 import type { ValueFileOptions } from "./value-file-options.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Pointers } from "../backend/pointers.ts";
+import { decodeRevision } from "../backend/revision.ts";
+import { editPointerRows, type RecordChange } from "./edit-pointer-rows.ts";
+import type { PointerDirectory } from "./pointer-directory.ts";
+import type { PointerRow } from "./pointer-row.ts";
 
-/** The number of rows that are looked up in one call, so that their results do not block the event loop. */
-const LOOKUP_ROWS = 500;
-
-/** A row that a collection has read, and the record that the row holds or points to. */
-export interface MovedRecord {
-  readonly row: StoreRow;
-  readonly record: Uint8Array;
+/** An operation, with the fields that only a migration sets. */
+export interface WrittenRow extends StoreOperation {
+  /** The place of a record that a value file already has. */
+  readonly pointer?: ValuePointer;
+  /** Marks the record as damaged, and gives the checksum that it should have. */
+  readonly damagedCrc?: number;
 }
 
 /**
@@ -27,67 +28,56 @@ export interface MovedRecord {
 export class BatchWriter {
   readonly #rows: RowStore;
   readonly #table: FileTable;
-  readonly #pointerCache: PointerCache;
+  readonly #directory: PointerDirectory;
   readonly #options: ValueFileOptions;
   readonly #appender: ValueAppender;
   #lastChange: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(rows: RowStore, table: FileTable, pointerCache: PointerCache, options: ValueFileOptions) {
-    this.#pointerCache = pointerCache;
+  constructor(rows: RowStore, table: FileTable, directory: PointerDirectory, options: ValueFileOptions) {
+    this.#directory = directory;
     this.#rows = rows;
     this.#table = table;
     this.#options = options;
     this.#appender = new ValueAppender(options, table);
   }
 
-  /** Checks whether a value belongs in a value file. A value that looks like a pointer always does. */
-  isLarge(key: Uint8Array, value: Uint8Array): boolean {
-    if (key[0] !== KEY_PREFIX) return false;
-    return value.length >= this.#options.limits.minValueBytes || isPointerRow(key, value);
-  }
-
-  /**
-   * Writes a batch. It assumes that a put replaces no record, because each revision is written once. A replaced record
-   * counts as live until a collection takes its file.
-   */
-  write(operations: readonly StoreOperation[], sync: boolean): Promise<void> {
+  write(operations: readonly WrittenRow[], sync: boolean): Promise<void> {
     return this.#enqueue(async () => {
-      const deleted = await this.#findDeletedPointers(operations);
-      const records: Uint8Array[] = [];
-      for (const { key, value } of operations) if (value && this.isLarge(key, value)) records.push(value);
-      const pointers = await this.#appender.append(records);
-      for (const pointer of deleted) this.#table.removePointer(pointer);
+      const [recordRows, records, others]: [WrittenRow[], Uint8Array[], StoreOperation[]] = [[], [], []];
+      for (const operation of operations) {
+        const isRecord = operation.key[0] === KEY_PREFIX;
+        (isRecord ? recordRows : others).push(operation);
+        if (isRecord && operation.value) records.push(operation.value);
+      }
+      const appended = await this.#appender.append(records);
       let next = 0;
-      const batch = operations.map((operation) =>
-        operation.value && this.isLarge(operation.key, operation.value)
-          ? this.#pointTo(operation.key, pointers[next++] as ValuePointer)
-          : operation,
-      );
-      await this.#commit(batch, sync);
+      const changes = recordRows.map(({ key, value, isStored, pointer, damagedCrc: crc }): RecordChange => {
+        const revision = must(decodeRevision(key, 1), "a row in the key bucket has a revision as its key");
+        const place = value ? appended[next++] : pointer;
+        return { revision, pointer: place && crc !== undefined ? { ...place, crc, isDamaged: true } : place, isStored };
+      });
+      await this.#commit(changes, others, sync);
     });
   }
 
   /**
-   * Moves records to the active file, except those whose rows have changed since they were read. Returns false if the
-   * disk is full or a row is unreadable. Nothing has moved in that case, and the store stays usable.
+   * Moves records to the active file, except those that have been deleted, and those in the unreadable rows that it
+   * returns. Returns undefined if the disk is full. Nothing has moved in that case, and the store stays usable.
    */
-  move(records: readonly MovedRecord[]): Promise<boolean> {
+  move(pointers: Pointers, records: readonly Uint8Array[]): Promise<readonly PointerRow[] | undefined> {
     return this.#enqueue(async () => {
-      const current = await this.#rows.getMany(records.map(({ row }) => row[0])).catch(unlessUnreadable);
-      if (!current) return false;
-      const unchanged = records.filter(({ row }, index) => current[index] && equalBytes(current[index], row[1]));
-      const pointers = await this.#appender.append(unchanged.map(({ record }) => record)).catch((error: unknown) => {
+      const copies = await this.#appender.append(records).catch((error: unknown) => {
         if (!(error instanceof DiskError && error.isFull)) throw error;
       });
-      if (!pointers) return false;
-      const batch = unchanged.map(({ row: [key, value] }, index) => {
-        if (isPointerRow(key, value)) this.#table.removePointer(decodePointer(value));
-        return this.#pointTo(key, pointers[index] as ValuePointer);
-      });
-      await this.#commit(batch, true);
-      return true;
+      const changes = copies?.map((pointer, index) => ({ revision: pointers.revision(index), pointer, isMove: true }));
+      return changes && this.#commit(changes, [], true);
     });
+  }
+
+  /** Opens the active file. It ignores a failure, such as a full disk, which the first write meets again. */
+  openEarly(): Promise<void> {
+    return this.#enqueue(() => this.#appender.openEarly().catch(() => undefined));
   }
 
   /** Seals the active file if it is one of these files, so that they receive no more records. */
@@ -109,7 +99,7 @@ export class BatchWriter {
         )
         .map(({ number }) => number);
       for (const number of dropped) this.#table.remove(number);
-      if (dropped.length > 0) await this.#commit([], true);
+      if (dropped.length > 0) await this.#commit([], [], true);
       return dropped;
     });
   }
@@ -128,40 +118,16 @@ export class BatchWriter {
     return result;
   }
 
-  #pointTo(key: Uint8Array, pointer: ValuePointer): StoreOperation {
-    this.#table.addPointer(key, pointer);
-    return { key, value: encodePointer(pointer) };
-  }
-
-  async #commit(batch: StoreOperation[], sync: boolean): Promise<void> {
+  /** Returns the pointer rows that it could not read. */
+  async #commit(
+    changes: readonly RecordChange[],
+    others: readonly StoreOperation[],
+    sync: boolean,
+  ): Promise<readonly PointerRow[]> {
     if (sync) await this.#appender.sync();
-    batch.push(...this.#table.takeChanges());
-    await this.#rows.write(batch, { sync });
-    this.#pointerCache.onWritten(batch);
-  }
-
-  /**
-   * Returns the pointers in the rows that a batch deletes. A row that is deleted twice counts once. Small records have no
-   * pointers, and looking them up would also make LevelDB compact the tables that it searches.
-   */
-  async #findDeletedPointers(operations: readonly StoreOperation[]): Promise<Iterable<ValuePointer>> {
-    if (this.#table.isEmpty) return [];
-    const { minValueBytes } = this.#options.limits;
-    const keys = operations
-      .filter(
-        ({ key, value, deletedBytes = Infinity }) => !value && key[0] === KEY_PREFIX && deletedBytes >= minValueBytes,
-      )
-      .map(({ key }) => key);
-    const byLocation = new Map<string, ValuePointer>();
-    for (let from = 0; from < keys.length; from += LOOKUP_ROWS) {
-      const slice = keys.slice(from, from + LOOKUP_ROWS);
-      // If a row is unreadable, these records count as live until a collection takes their files.
-      const found = await lookUpRows(this.#rows, this.#pointerCache, slice, { trustsMisses: true }).catch(
-        unlessUnreadable,
-      );
-      for (const pointer of found?.filter(isPointer) ?? [])
-        byLocation.set(`${String(pointer.file)} ${String(pointer.offset)}`, pointer);
-    }
-    return byLocation.values();
+    const edit = await editPointerRows(this.#directory, this.#table, changes, this.#options.limits.rowPointers);
+    await this.#rows.write(edit.operations.concat(others, this.#table.takeChanges()), { sync });
+    this.#directory.onWritten(edit.rows, edit.added);
+    return edit.unreadable;
   }
 }

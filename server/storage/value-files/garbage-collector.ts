@@ -1,12 +1,9 @@
-import type { StoreRange } from "../backend/store.ts";
-import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
-import { compareBytes } from "../../lib/base/bytes.ts";
-import { isUnreadable, unlessUnreadable } from "../../lib/ports/damage-error.ts";
 import { DiskError, noSpaceError } from "../../lib/ports/disk-error.ts";
 import { chooseFiles, garbageToCollect, MIN_COLLECTED_SHARE } from "./choose-files.ts";
 import type { FileTable, ValueFile } from "./file-table.ts";
-import { RecordMover, type MovePass, type StoreComponents } from "./record-mover.ts";
+import { RecordMover, type MovePass } from "./record-mover.ts";
 import { valueFilePath } from "./value-file-options.ts";
+import type { StoreComponents } from "./store-components.ts";
 
 /**
  * The share of the free space that a collection may take unless a defragmentation has requested it. The rest is for the
@@ -36,17 +33,19 @@ export class GarbageCollector {
   #lastRemoval: Promise<void> = Promise.resolve();
   /** The removals that wait for open scans. */
   readonly #deferredRemovals = new Set<Promise<void>>();
-  /** The files that could not be emptied, with their live bytes. Once those are fewer, the damaged record may be gone. */
-  readonly #unreadableFiles = new Map<number, number>();
+  /** The files that could not be emptied. Their damaged records may be deleted later, so the collector tries again. */
+  readonly #unreadableFiles = new Set<number>();
+  /** The file table's `changedBytes` from which a background collection tries those files again. */
+  #retryAtBytes = 0;
   #isCheckQueued = false;
   /** The file table's `changedBytes` at the last check. */
   #checkedBytes = -Infinity;
   /** The size of the row store when it was last measured. */
   #rowStoreBytes = 0;
 
-  constructor(components: StoreComponents, table: FileTable) {
+  constructor(components: StoreComponents) {
     this.#components = components;
-    this.#table = table;
+    this.#table = components.table;
     this.#mover = new RecordMover(components);
   }
 
@@ -83,11 +82,11 @@ export class GarbageCollector {
   }
 
   /**
-   * Collects all garbage, moves large records from their rows to value files, and compacts the rows. Rejects with a
-   * DiskError if the disk is too full for that. The store stays usable.
+   * Collects all garbage, and compacts the rows. Rejects with a DiskError if the disk is too full for that. The store
+   * stays usable.
    */
-  defragment(range: StoreRange, onMoved?: MovePass["onMoved"]): Promise<void> {
-    const { rows, writer, options } = this.#components;
+  defragment(onMoved?: MovePass["onMoved"]): Promise<void> {
+    const { rows, options } = this.#components;
     return this.#enqueue(async () => {
       const listFiles = this.#snapshotFilesWithGarbage();
       await this.#deleteFiles();
@@ -95,24 +94,8 @@ export class GarbageCollector {
       const shareBytes = Math.min(this.#table.sizeBytes * DEFRAGMENT_BATCH_SHARE, MAX_DEFRAGMENT_CHUNKS * chunkBytes);
       const pass = { chunkBytes: Math.max(chunkBytes, shareBytes), onMoved };
       while (await this.#collect(listFiles(), Infinity, 1, pass));
-      // A moved record keeps its space in the row store until the compaction, so the two alternate.
-      for (let isDone = false; !isDone;) {
-        const maxBytes = (await options.freeBytes()) / 2;
-        const outcome =
-          options.hasUncheckedRows?.() === true
-            ? "complete"
-            : await this.#mover
-                .moveAll({
-                  matches: ([key, value]) => !isPointerRow(key, value) && writer.isLarge(key, value),
-                  maxBytes,
-                  onMoved,
-                })
-                .catch(unlessUnreadable);
-        await rows.compact(range);
-        if (outcome === "disk-full" || listFiles().length > 0)
-          throw new DiskError("compact", options.folder, noSpaceError());
-        isDone = outcome !== "limit-reached";
-      }
+      await rows.compact({ from: Uint8Array.of(0), to: undefined });
+      if (listFiles().length > 0) throw new DiskError("compact", options.folder, noSpaceError());
     });
   }
 
@@ -134,13 +117,14 @@ export class GarbageCollector {
    * files ends even while writes keep producing garbage.
    */
   #snapshotFilesWithGarbage(): () => readonly ValueFile[] {
+    this.#unreadableFiles.clear();
     const withGarbage = this.#table.files.filter(({ liveBytes, sizeBytes }) => liveBytes < sizeBytes);
     const numbers = new Set(withGarbage.map(({ number }) => number));
     return () => this.#collectableFiles.filter(({ number }) => numbers.has(number));
   }
 
   get #collectableFiles(): readonly ValueFile[] {
-    return this.#table.files.filter(({ number, liveBytes }) => this.#unreadableFiles.get(number) !== liveBytes);
+    return this.#table.files.filter(({ number }) => !this.#unreadableFiles.has(number));
   }
 
   async #collectIfDue(): Promise<void> {
@@ -148,6 +132,7 @@ export class GarbageCollector {
     await this.#deleteFiles();
     // While a scan holds dropped files, a collection would take more space and free none.
     if (this.#deferredRemovals.size > 0) return;
+    if (this.#table.changedBytes >= this.#retryAtBytes) this.#unreadableFiles.clear();
     const sizes = { freeBytes: await options.freeBytes(), minGarbageBytes: options.limits.minGarbageBytes };
     const dueBytes = (): number =>
       garbageToCollect(this.#collectableFiles, { ...sizes, rowStoreBytes: this.#rowStoreBytes });
@@ -160,12 +145,7 @@ export class GarbageCollector {
    * Frees about `bytes` of garbage from some of the files. Their live records may take `spaceShare` of the free space.
    * Returns false if no file fits or the disk fills up.
    */
-  async #collect(
-    files: readonly ValueFile[],
-    bytes: number,
-    spaceShare: number,
-    pass?: Pick<MovePass, "chunkBytes" | "onMoved">,
-  ): Promise<boolean> {
+  async #collect(files: readonly ValueFile[], bytes: number, spaceShare: number, pass?: MovePass): Promise<boolean> {
     const { writer, options } = this.#components;
     if (files.length === 0 || bytes <= 0) return false;
     const choose = async (): Promise<ReadonlySet<number>> =>
@@ -176,25 +156,13 @@ export class GarbageCollector {
     const chosen = await choose();
     if (chosen.size === 0) return false;
     await writer.seal(chosen);
-    const listChosen = (): readonly ValueFile[] => this.#table.files.filter(({ number }) => chosen.has(number));
-    const moving = this.#mover.moveAll({
-      matches: ([key, value]) => isPointerRow(key, value) && chosen.has(decodePointer(value).file),
-      from: listChosen()
-        .flatMap(({ firstKey }) => firstKey ?? [])
-        .toSorted(compareBytes)[0],
-      remainingBytes: () => listChosen().reduce((sum, { liveBytes }) => sum + liveBytes, 0),
-      ...pass,
-    });
-    const outcome = await moving.catch((error: unknown) => this.#setAside(listChosen(), error));
-    await this.#deleteFiles(outcome === "complete" ? chosen : undefined);
-    return outcome !== "disk-full";
-  }
-
-  /** Leaves out the file that a collection could not read. If rows are unreadable, they may point to any of the files. */
-  #setAside(files: readonly ValueFile[], error: unknown): void {
-    if (!isUnreadable(error)) throw error;
-    const named = files.filter(({ number }) => valueFilePath(this.#components.options.folder, number) === error.path);
-    for (const { number, liveBytes } of named.length > 0 ? named : files) this.#unreadableFiles.set(number, liveBytes);
+    const emptied = await this.#mover.empty(chosen, pass);
+    for (const number of emptied ? chosen.difference(emptied) : []) {
+      this.#unreadableFiles.add(number);
+      this.#retryAtBytes = this.#table.changedBytes + options.limits.minGarbageBytes;
+    }
+    await this.#deleteFiles(emptied);
+    return emptied !== undefined;
   }
 
   /** Deletes the files without live records. If a scan is open, their removal waits for it in the background. */

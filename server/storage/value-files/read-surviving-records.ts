@@ -1,28 +1,21 @@
+import { must } from "../../lib/base/assert.ts";
 import type { SurvivingRow } from "../backend/damaged-rows.ts";
 import type { StoreRow } from "../backend/store.ts";
-import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
-import { crc32c } from "../../lib/base/crc32c.ts";
-import { DiskError } from "../../lib/ports/disk-error.ts";
-import type { RangeReader } from "../../lib/ports/range-reader.ts";
-import { valueFilePath } from "./value-file-options.ts";
+import { isPointerRow, pointersInRows } from "../backend/value-pointer.ts";
+import { SCAN_GAP_BYTES, type ValueReader } from "./value-reader.ts";
 
 /** Reads the records of rows from a folder whose value files may be damaged. It changes nothing in the folder. */
-export function readSurvivingRecords(
-  reader: RangeReader,
-  folder: string,
+export async function readSurvivingRecords(
+  reader: ValueReader,
   rows: readonly StoreRow[],
 ): Promise<readonly SurvivingRow[]> {
-  return Promise.all(
-    rows.map(async ([key, row]): Promise<SurvivingRow> => {
-      if (!isPointerRow(key, row)) return { key, value: row };
-      const { file, offset, length, crc } = decodePointer(row);
-      const [value = new Uint8Array()] = await reader
-        .read([{ path: valueFilePath(folder, file), position: offset, length }])
-        .catch((error: unknown) => {
-          if (error instanceof DiskError && error.code === "ENOENT") return [];
-          throw error;
-        });
-      return value.length === length && crc32c(value) === crc ? { key, value } : { key, value, expectedCrc: crc };
-    }),
-  );
+  const pointers = pointersInRows(rows);
+  const { records, damage } = await reader.inspect(pointers, SCAN_GAP_BYTES);
+  let next = 0;
+  return rows.map(([key, row]) => {
+    if (!isPointerRow(key, row)) return { key, value: row };
+    const index = next++;
+    const found = damage.get(index);
+    return { key, value: must(records[index]), ...(found && { damage: found, expectedCrc: pointers.crc(index) }) };
+  });
 }

@@ -1,50 +1,24 @@
-import { bucketRange } from "../backend/buckets.ts";
-import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
-import { ROW_OVERHEAD_BYTES, ScanBudget } from "../backend/scan-budget.ts";
-import type { RowStore, StoreRow } from "../backend/store.ts";
-import { concatBytes } from "../../lib/base/bytes.ts";
-import type { Pins } from "../../lib/base/pins.ts";
+import { isUnreadable } from "../../lib/ports/damage-error.ts";
 import { storeClosedError } from "../../lib/ports/disk-error.ts";
-import type { BatchWriter } from "./batch-writer.ts";
-import type { ValueFileOptions } from "./value-file-options.ts";
-import type { ValueReader } from "./value-reader.ts";
-import { resolvedBytes, resolveRows, takeRows } from "./value-scan.ts";
+import { keyAfter, RECORDS } from "../backend/buckets.ts";
+import type { Pointers } from "../backend/pointers.ts";
+import { rowKey } from "../backend/revision.ts";
+import { KEPT_BYTES_PER_RECORD, ScanBudget } from "../backend/scan-budget.ts";
+import { PointerCursor } from "./pointer-cursor.ts";
+import { mayPointTo, type PointerRow } from "./pointer-row.ts";
+import type { StoreComponents } from "./store-components.ts";
+import { SCAN_GAP_BYTES } from "./value-reader.ts";
 
-/** The bytes of rows that are examined at a time. */
-const SCAN_BYTES = 64 * 1024;
-/** The most reads that share one scan. Opening a scan costs several times as much as a read. */
-const MAX_READS_PER_SCAN = 64;
-
-/** The components of a store with value files. */
-export interface StoreComponents {
-  readonly options: ValueFileOptions;
-  readonly rows: RowStore;
-  readonly writer: BatchWriter;
-  readonly reader: ValueReader;
-  /** Each lookup holds a pin from before it reads its pointers until it has their records. */
-  readonly lookupPins: Pins;
-  /** Each open scan holds a pin. */
-  readonly scanPins: Pins;
-}
-
-/** The rows whose records one pass moves. */
+/** The settings of one pass. */
 export interface MovePass {
-  readonly matches: (row: StoreRow) => boolean;
-  /** A key that no matching row precedes. */
-  readonly from?: Uint8Array | undefined;
-  /** Returns an upper bound on the size of the records that still have to move. The pass ends when it reaches 0. */
-  readonly remainingBytes?: () => number;
-  readonly maxBytes?: number;
   /** The bytes that share one sync. The default is the limit `chunkBytes`. */
   readonly chunkBytes?: number | undefined;
   readonly onMoved?: ((bytes: number) => void) | undefined;
 }
 
-export type MoveOutcome = "complete" | "limit-reached" | "disk-full";
-
 /**
- * Moves records to the active value file. Value files do not hold keys, so the mover finds the records in one pass over
- * the rows. That pass reads no garbage, and rewrites the records in the order of their revisions.
+ * Moves records to the active value file. Value files do not hold keys, so the mover finds the records through the
+ * pointer rows. It reads no garbage, and rewrites the records in the order of their revisions.
  */
 export class RecordMover {
   readonly #components: StoreComponents;
@@ -66,32 +40,34 @@ export class RecordMover {
     await Promise.race([promise, this.#stopped.promise]);
   }
 
-  /** Moves the records of all matching rows. It ends early if the disk is full, or once it has moved `maxBytes`. */
-  async moveAll(pass: MovePass): Promise<MoveOutcome> {
-    const { matches, maxBytes = Infinity, remainingBytes = () => Infinity } = pass;
-    const chunkBytes = pass.chunkBytes ?? this.#components.options.limits.chunkBytes;
-    let waiting: readonly StoreRow[] = [];
-    let [waitingBytes, movedBytes] = [0, 0];
-    for (let from: Uint8Array | undefined = pass.from ?? bucketRange("key").from; from && remainingBytes() > 0;) {
-      const rows = await this.#readRows(from, matches);
-      const last = rows.at(-1);
-      from = last && concatBytes([last[0], Uint8Array.of(0)]);
-      const found = rows.filter(matches);
-      waiting = waiting.concat(found);
-      waitingBytes += totalBytes(found);
-      const minBytes = last ? chunkBytes : 0;
-      while (waiting.length > 0 && waitingBytes >= Math.min(minBytes, remainingBytes())) {
-        const chunk = takeRows(waiting, 0, chunkBytes);
-        const bytes = totalBytes(chunk);
-        if (movedBytes > maxBytes) return "limit-reached";
-        if (!(await this.#move(chunk, bytes))) return "disk-full";
-        waiting = waiting.slice(chunk.length);
-        waitingBytes -= bytes;
-        movedBytes += bytes;
-        pass.onMoved?.(bytes);
+  /**
+   * Moves the records out of these files, and returns the files that it has emptied. It leaves out a file that has an
+   * unreadable record, or to which an unreadable row may point. Returns undefined if the disk is full.
+   */
+  async empty(chosen: ReadonlySet<number>, pass: MovePass = {}): Promise<ReadonlySet<number> | undefined> {
+    const { directory, reader, options } = this.#components;
+    const files = new Set(chosen);
+    for (let { from } = RECORDS; files.size > 0;) {
+      this.#throwIfStopped();
+      // Each chunk has a cursor of its own, because a cursor keeps the rows that are replaced after its creation.
+      const cursor = new PointerCursor(directory, { from, to: RECORDS.to }, files);
+      let unreadable: readonly PointerRow[] | undefined;
+      try {
+        const pointers = await cursor.next(pass.chunkBytes ?? options.limits.chunkBytes, Infinity);
+        if (pointers.count === 0) break;
+        unreadable = await this.#move(pointers, pass);
+        if (!unreadable) return undefined;
+        from = keyAfter(rowKey(pointers.revision(pointers.count - 1)));
+      } catch (error) {
+        if (!isUnreadable(error)) throw error;
+        const named = [...files].find((file) => reader.path(file) === error.path);
+        if (named !== undefined) files.delete(named);
+        else if (cursor.blockingRow) unreadable = [cursor.blockingRow];
+        else throw error;
       }
+      for (const file of files) if (unreadable?.some((row) => mayPointTo(row, new Set([file])))) files.delete(file);
     }
-    return "complete";
+    return files;
   }
 
   /** Makes the running pass reject soon, and every later one at once. */
@@ -100,42 +76,20 @@ export class RecordMover {
     this.#stopped.resolve();
   }
 
-  /**
-   * Reads the next rows, and may skip some that do not match. It uses a short scan of its own, because a long scan would
-   * remember every row that changes.
-   */
-  #readRows(from: Uint8Array, matches: MovePass["matches"]): Promise<readonly StoreRow[]> {
-    return retryAbortedScan(async () => {
-      this.#throwIfStopped();
-      const scan = this.#components.rows.scan({ from, to: bucketRange("key").to });
-      try {
-        for (let reads = 1; ; reads++) {
-          const rows = await scan.next(SCAN_BYTES);
-          if (rows.length === 0 || reads === MAX_READS_PER_SCAN || rows.some(matches)) return rows;
-          this.#throwIfStopped();
-        }
-      } finally {
-        await scan.close();
-      }
-    });
-  }
-
-  async #move(rows: readonly StoreRow[], bytes: number): Promise<boolean> {
+  async #move(pointers: Pointers, { onMoved }: MovePass): Promise<readonly PointerRow[] | undefined> {
     const { options, reader, writer } = this.#components;
-    const keptBytes = rows.reduce((sum, [, value]) => sum + value.length + ROW_OVERHEAD_BYTES, 0);
-    const scansEnded = this.#scanBudget.charge(keptBytes);
+    const scansEnded = this.#scanBudget.charge(pointers.count * KEPT_BYTES_PER_RECORD);
     if (scansEnded) await this.waitUnlessStopped(scansEnded);
     this.#throwIfStopped();
-    if ((await options.freeBytes()) < bytes + options.limits.minFreeBytes) return false;
-    const resolved = await resolveRows(rows, reader);
-    return writer.move(rows.map((row, index) => ({ row, record: (resolved[index] as StoreRow)[1] })));
+    const records = await reader.read(pointers, SCAN_GAP_BYTES);
+    const bytes = records.reduce((sum, { length }) => sum + length, 0);
+    if ((await options.freeBytes()) < bytes + options.limits.minFreeBytes) return undefined;
+    const unreadable = await writer.move(pointers, records);
+    if (unreadable) onMoved?.(bytes);
+    return unreadable;
   }
 
   #throwIfStopped(): void {
     if (this.#isStopped) throw storeClosedError("collect garbage in", this.#components.options.folder);
   }
-}
-
-function totalBytes(rows: readonly StoreRow[]): number {
-  return rows.reduce((sum, row) => sum + resolvedBytes(row), 0);
 }

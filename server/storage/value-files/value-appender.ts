@@ -69,6 +69,12 @@ export class ValueAppender {
     return pointers;
   }
 
+  /** Opens the active file before its first record, so that writes still succeed if the folder is removed. */
+  async openEarly(): Promise<void> {
+    this.#active.handle ??= await this.#open(this.#active);
+    await this.sync();
+  }
+
   /** Makes all appended records durable, together with the names of their files. */
   async sync(): Promise<void> {
     await this.#sealing;

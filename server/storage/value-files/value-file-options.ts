@@ -7,11 +7,8 @@ const MIB = 1024 * 1024;
 
 /** The sizes that govern value files. None of them is part of the format. Simulations use much smaller ones. */
 export interface ValueFileLimits {
-  /**
-   * Records of at least this size go to a value file. Smaller ones are cheaper to read from their rows. If it is ever
-   * raised, a deleted record below the new size counts as live until a collection takes its file.
-   */
-  readonly minValueBytes: number;
+  /** The most pointers in one row. A lookup reads a whole row, and damage to a row hides all of its records. */
+  readonly rowPointers: number;
   /** The bounds of the size at which a file is sealed. Between them, the size grows with the store. */
   readonly minFileBytes: number;
   readonly maxFileBytes: number;
@@ -21,18 +18,18 @@ export interface ValueFileLimits {
   readonly chunkBytes: number;
   /** The free space that a collection leaves on the disk. */
   readonly minFreeBytes: number;
-  /** The capacity of the pointer cache. A pointer takes 28 bytes. */
-  readonly cachedPointers: number;
+  /** The number of pointer rows that stay in memory. */
+  readonly cachedRows: number;
 }
 
 export const DEFAULT_VALUE_FILE_LIMITS: ValueFileLimits = {
-  minValueBytes: 2048,
+  rowPointers: 128,
   minFileBytes: 4 * MIB,
   maxFileBytes: 256 * MIB,
   minGarbageBytes: 64 * MIB,
   chunkBytes: MIB,
   minFreeBytes: 4 * MIB,
-  cachedPointers: 256 * 1024,
+  cachedRows: 16 * 1024,
 };
 
 /** The settings and dependencies of a store's value files. */
@@ -44,8 +41,6 @@ export interface ValueFileOptions {
   /** Returns the free space on the folder's file system. */
   readonly freeBytes: () => Promise<number>;
   readonly limits: ValueFileLimits;
-  /** Checks whether some rows lack checksums. A value file would give a damaged one a valid checksum. */
-  readonly hasUncheckedRows?: () => boolean;
   /** Checks whether a value file has been deleted or replaced since the store opened it. */
   readonly isLost?: ((path: string) => Promise<boolean>) | undefined;
   /**

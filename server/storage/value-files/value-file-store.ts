@@ -1,77 +1,65 @@
-import type { RowStore, ScanOptions, Store, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
+import type {
+  RowStore,
+  ScanOptions,
+  Store,
+  StoreOperation,
+  StoreRange,
+  StoreRow,
+  StoreScan,
+} from "../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
-import { Pins } from "../../lib/base/pins.ts";
-import type { Damage } from "../../lib/ports/damage-error.ts";
-import { BatchWriter } from "./batch-writer.ts";
-import { FileTable } from "./file-table.ts";
+import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { GarbageCollector } from "./garbage-collector.ts";
-import { PointerCache } from "./pointer-cache.ts";
-import type { StoreComponents } from "./record-mover.ts";
-import { findLoss, recoverValueFiles } from "./recover-value-files.ts";
-import { isPointer, lookUpRows } from "./row-lookup.ts";
+import { findLoss } from "./recover-value-files.ts";
 import type { ValueFileOptions } from "./value-file-options.ts";
-import { LOOKUP_GAP_BYTES, ValueReader } from "./value-reader.ts";
-import { ValueScan } from "./value-scan.ts";
+import { LOOKUP_GAP_BYTES, SCAN_GAP_BYTES } from "./value-reader.ts";
 import { verifyRecords } from "./verify-records.ts";
+import { must } from "../../lib/base/assert.ts";
+import { KEY_PREFIX } from "../backend/buckets.ts";
+import { joinedScan } from "../backend/joined-scan.ts";
+import type { Pointers } from "../backend/pointers.ts";
+import { decodeRevision, rowKey } from "../backend/revision.ts";
+import { encodePointer } from "../backend/value-pointer.ts";
+import { PointerCursor } from "./pointer-cursor.ts";
+import { openComponents, type StoreComponents } from "./store-components.ts";
 
-/**
- * Opens the value files of an open row store. The result owns the row store and the range reader. Both are closed if the
- * value files are damaged.
- */
+/** Opens the value files of an open row store. The result owns the row store and the range reader. */
 export async function openValueFileStore(rows: RowStore, options: ValueFileOptions): Promise<Store> {
-  try {
-    const table = await FileTable.load(rows);
-    const lostFiles = await recoverValueFiles(options, table.files);
-    const store = new ValueFileStore(rows, table, options);
-    await store.seal(lostFiles);
-    return store;
-  } catch (error) {
-    await options.rangeReader.close();
-    await rows.close();
-    throw error;
-  }
+  return new ValueFileStore(await openComponents(rows, options));
 }
 
 /**
- * A store that keeps large records in append-only value files, and pointers to them in its rows. The row store then has
- * little to rewrite when it compacts, and a read takes only the record's own bytes from the disk. This is the design of
- * WiscKey (Lu et al., FAST 2016). Rows that hold their records stay valid, so any row store opens as it is.
+ * A store that keeps its records in append-only value files, and their pointers in a few packed rows. The row store then
+ * has little to rewrite when it compacts, and a read takes only the record's own bytes from the disk. This is the design
+ * of WiscKey (Lu et al., FAST 2016).
  */
 class ValueFileStore implements Store {
   readonly #components: StoreComponents;
-  readonly #table: FileTable;
   readonly #collector: GarbageCollector;
-  readonly #pointerCache: PointerCache;
 
-  constructor(rows: RowStore, table: FileTable, options: ValueFileOptions) {
-    this.#table = table;
-    this.#pointerCache = new PointerCache(options.limits.cachedPointers);
-    this.#components = {
-      options,
-      rows,
-      writer: new BatchWriter(rows, table, this.#pointerCache, options),
-      reader: new ValueReader(options),
-      lookupPins: new Pins(),
-      scanPins: new Pins(),
-    };
-    this.#collector = new GarbageCollector(this.#components, table);
-  }
-
-  /** Keeps new records out of these files. */
-  seal(files: ReadonlySet<number>): Promise<void> {
-    return this.#components.writer.seal(files);
+  constructor(components: StoreComponents) {
+    this.#components = components;
+    this.#collector = new GarbageCollector(components);
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
-    const { rows, reader, lookupPins } = this.#components;
+    const { rows } = this.#components;
+    const records = keys.filter((key) => key[0] === KEY_PREFIX);
+    if (records.length === keys.length) return this.#getRecords(keys);
+    const others = (await rows.getMany(keys.filter((key) => key[0] !== KEY_PREFIX))).values();
+    const found = (await this.#getRecords(records)).values();
+    return keys.map((key) => (key[0] === KEY_PREFIX ? found : others).next().value);
+  }
+
+  async #getRecords(keys: readonly Uint8Array[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const { directory, reader, lookupPins } = this.#components;
     const unpin = lookupPins.pin();
     try {
-      const found = await lookUpRows(rows, this.#pointerCache, keys);
-      const pointers = found.filter(isPointer);
-      const rowKeyOf = (index: number): Uint8Array => keys[found.indexOf(pointers[index])] as Uint8Array;
-      const records = pointers.length > 0 ? await reader.read(pointers, LOOKUP_GAP_BYTES, rowKeyOf) : [];
-      let next = 0;
-      return found.map((row) => (isPointer(row) ? records[next++] : row));
+      const { found, positions } = await directory.find(keys.map((key) => must(decodeRevision(key, 1))));
+      const records = await reader.read(found, LOOKUP_GAP_BYTES);
+      const values: (Uint8Array | undefined)[] = keys.map(() => undefined);
+      for (let index = 0; index < positions.length; index++) values[positions[index] as number] = records[index];
+      return values;
     } finally {
       unpin();
     }
@@ -83,16 +71,41 @@ class ValueFileStore implements Store {
   }
 
   scan(range: StoreRange, options?: ScanOptions): StoreScan {
-    const { rows, reader, scanPins } = this.#components;
-    return new ValueScan(
-      rows.scan(range, options),
-      options?.keepsPointers === true ? undefined : reader,
-      scanPins.pin(),
-    );
+    return joinedScan(range, this.#components.rows, (records) => this.#scanRecords(records, options));
   }
 
-  compact(range: StoreRange, onMoved?: (bytes: number) => void): Promise<void> {
-    return this.#collector.defragment(range, onMoved);
+  #scanRecords(range: StoreRange, { keepsPointers = false }: ScanOptions = {}): StoreScan {
+    const { directory, reader, scanPins } = this.#components;
+    const cursor = new PointerCursor(directory, range);
+    const unpin = scanPins.pin();
+    return {
+      async next(...limits) {
+        const pointers = await cursor.next(...limits);
+        const records = keepsPointers ? undefined : await reader.read(pointers, SCAN_GAP_BYTES);
+        const rows: StoreRow[] = [];
+        for (let index = 0; index < pointers.count; index++)
+          rows.push([rowKey(pointers.revision(index)), records?.[index] ?? encodePointer(pointers.pointer(index))]);
+        return rows;
+      },
+      rewind: (from = range.from) => cursor.seek(from),
+      close: async () => unpin(),
+    };
+  }
+
+  async *pointers(range: StoreRange, nextRowLimit?: () => number | undefined): AsyncGenerator<Pointers> {
+    const { directory, reader } = this.#components;
+    for (const cursor = new PointerCursor(directory, range); ;) {
+      const pointers = await cursor.next(Infinity, nextRowLimit?.());
+      if (pointers.count === 0) return;
+      for (let index = 0; index < pointers.count; index++)
+        if (pointers.isDamaged(index)) throw new DamageError("scan", reader.damageOf(pointers, index));
+      yield pointers;
+    }
+  }
+
+  /** The rows of any range lie throughout the row store, so this compacts all of it. */
+  compact(_range: StoreRange, onMoved?: (bytes: number) => void): Promise<void> {
+    return this.#collector.defragment(onMoved);
   }
 
   reclaim(bytes: number): Promise<void> {
@@ -119,12 +132,12 @@ class ValueFileStore implements Store {
   }
 
   async findLostFiles(): Promise<readonly Damage[]> {
-    const { rows, options } = this.#components;
+    const { rows, table, options } = this.#components;
     const lost = [...(await rows.findLostFiles())];
-    for (const file of this.#table.files) {
+    for (const file of table.files) {
       const damage = await findLoss(options.disk, options.folder, file);
       // A collection may have deleted the file in the meantime.
-      if (damage && this.#table.files.some(({ number }) => number === file.number)) lost.push(damage);
+      if (damage && table.files.some(({ number }) => number === file.number)) lost.push(damage);
     }
     return lost;
   }

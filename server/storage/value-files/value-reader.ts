@@ -1,57 +1,42 @@
-import { damageOfRow } from "../backend/damaged-rows.ts";
-import type { StoreRow } from "../backend/store.ts";
-import { decodePointer, type ValuePointer } from "../backend/value-pointer.ts";
-import { crc32c } from "../../lib/base/crc32c.ts";
+import { must } from "../../lib/base/assert.ts";
+import { combineCrc32c, crc32c } from "../../lib/base/crc32c.ts";
 import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { DiskError } from "../../lib/ports/disk-error.ts";
+import type { FileRanges } from "../../lib/ports/range-reader.ts";
+import type { Pointers } from "../backend/pointers.ts";
 import { valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
 
 /** A lookup merges only reads that nearly touch, because its caller may keep the records and with them the gaps. */
 export const LOOKUP_GAP_BYTES = 512;
-/** A scan also reads over several dead records, because a disk is much faster at a few large reads. */
-export const SCAN_GAP_BYTES = 32 * 1024;
+/** A scan also reads over dead records, because a disk is much faster at a few large reads. */
+export const SCAN_GAP_BYTES = 8 * 1024;
 
-/** One read, which covers the records of one or more pointers. */
-interface MergedRead {
-  readonly file: number;
-  readonly path: string;
-  readonly position: number;
-  length: number;
-  /** The positions of those pointers in the caller's list. */
-  readonly indexes: number[];
+/** What the value files hold for a list of pointers. */
+export interface ReadRecords {
+  /** The bytes for each pointer. They are zeros where a file is missing or too short. */
+  readonly records: readonly Uint8Array[];
+  /** The findings, by the positions of the pointers whose bytes are wrong. */
+  readonly damage: ReadonlyMap<number, Damage>;
 }
 
-interface ReadRecords {
-  /** An element is undefined if its record could not be read. */
-  readonly records: readonly (Uint8Array | undefined)[];
-  readonly findDamage: (rowKeyOf: (index: number) => Uint8Array) => readonly Damage[];
-}
-
-/** Reads records from value files and verifies their checksums. */
+/** Reads records from value files and verifies their checksums. The caller must keep the files from being deleted. */
 export class ValueReader {
-  readonly #options: ValueFileOptions;
+  readonly #options: Pick<ValueFileOptions, "folder" | "rangeReader" | "onFailure">;
   /** The path of each file that has been read, because building a path costs as much as reading a cached record. */
   readonly #paths = new Map<number, string>();
   #isClosed = false;
 
-  constructor(options: ValueFileOptions) {
+  constructor(options: Pick<ValueFileOptions, "folder" | "rangeReader" | "onFailure">) {
     this.#options = options;
   }
 
-  /**
-   * Returns the records in the order of the pointers. Records that are at most `maxGapBytes` apart share one read. The
-   * caller must keep the files from being deleted. `rowKeyOf` returns the store key of a pointer's row, for an error.
-   */
-  async read(
-    pointers: readonly ValuePointer[],
-    maxGapBytes: number,
-    rowKeyOf: (index: number) => Uint8Array,
-  ): Promise<readonly Uint8Array[]> {
+  /** Returns the records in the order of the pointers. Records that are at most `maxGapBytes` apart share one read. */
+  async read(pointers: Pointers, maxGapBytes: number): Promise<readonly Uint8Array[]> {
     try {
-      const { records, findDamage } = await this.#readRecords(pointers, maxGapBytes);
-      const [damage] = records.includes(undefined) ? findDamage(rowKeyOf) : [];
-      if (damage) throw new DamageError("read", damage, pointers.length === 1 ? pointers[0]?.crc : undefined);
-      return records as readonly Uint8Array[];
+      const { records, damage } = await this.inspect(pointers, maxGapBytes);
+      if (damage.size === 0) return records;
+      const knowsCrc = pointers.count === 1 && !pointers.isDamaged(0);
+      throw new DamageError("read", must(damage.values().next().value), knowsCrc ? pointers.crc(0) : undefined);
     } catch (error) {
       // Reads are expected to fail once the store has closed.
       if (!this.#isClosed) this.#options.onFailure?.(error);
@@ -59,33 +44,51 @@ export class ValueReader {
     }
   }
 
-  /** Returns the damage to the records that these rows point to. Unlike `read`, it reports no failure of the store. */
-  async verify(rows: readonly StoreRow[]): Promise<readonly Damage[]> {
-    const pointers = rows.map(([, value]) => decodePointer(value));
-    const { findDamage } = await this.#readRecords(pointers, SCAN_GAP_BYTES);
-    return findDamage((index) => (rows[index] as StoreRow)[0]);
+  /** Like `read`, but returns the damage, and reports no failure of the store. */
+  async inspect(pointers: Pointers, maxGapBytes: number, missing: readonly string[] = []): Promise<ReadRecords> {
+    const isMissing = (index: number): boolean =>
+      missing.length > 0 && missing.includes(this.path(pointers.file(index)));
+    const plan = mergeReads(pointers, maxGapBytes, (index) => pointers.length(index) > 0 && !isMissing(index));
+    const { ranges, starts } = plan;
+    let bytes: Uint8Array;
+    try {
+      bytes = await this.#options.rangeReader.read(ranges, this.path);
+    } catch (error) {
+      if (!(error instanceof DiskError && error.code === "ENOENT") || missing.includes(error.path)) throw error;
+      return this.inspect(pointers, maxGapBytes, [...missing, error.path]);
+    }
+    const { buffer, byteOffset } = bytes;
+    const isIntact = plan.order.length === pointers.count && matchesAll(pointers, plan, bytes);
+    const records: Uint8Array[] = [];
+    const damage = new Map<number, Damage>();
+    for (let index = 0; index < pointers.count; index++) {
+      const length = pointers.length(index);
+      const record = isMissing(index)
+        ? new Uint8Array(length)
+        : new Uint8Array(buffer, byteOffset + (starts[index] as number), length);
+      records.push(record);
+      if ((!isIntact && crc32c(record) !== pointers.crc(index)) || pointers.isDamaged(index))
+        damage.set(index, this.damageOf(pointers, index, isMissing(index)));
+    }
+    return { records, damage };
   }
 
-  async #readRecords(pointers: readonly ValuePointer[], maxGapBytes: number): Promise<ReadRecords> {
-    const reads = this.#mergeReads(pointers, maxGapBytes);
-    let records: readonly (Uint8Array | undefined)[];
-    let missingPath: string | undefined;
-    try {
-      records = extractRecords(pointers, reads, await this.#options.rangeReader.read(reads));
-    } catch (error) {
-      if (!(error instanceof DiskError && error.code === "ENOENT")) throw error;
-      records = pointers.map(() => undefined);
-      missingPath = error.path;
-    }
-    const findDamage: ReadRecords["findDamage"] = (rowKeyOf) =>
-      pointers.flatMap(({ file: number, offset }, index) => {
-        const file = this.#path(number);
-        if (records[index] || (missingPath !== undefined && missingPath !== file)) return [];
-        const state = missingPath === undefined ? `corrupt at offset ${String(offset)}` : "missing";
-        return [damageOfRow({ file, reason: `the value file is ${state}` }, rowKeyOf(index))];
-      });
-    return { records, findDamage };
+  /** Describes the damage to one record. */
+  damageOf(pointers: Pointers, index: number, isFileMissing = false): Damage {
+    const state = isFileMissing ? "missing" : `corrupt at offset ${String(pointers.offset(index))}`;
+    const reason = pointers.isDamaged(index)
+      ? "the record was damaged before the store's migration"
+      : `the value file is ${state}`;
+    return {
+      file: this.path(pointers.file(index)),
+      reason,
+      revision: pointers.main(index),
+      subRevision: pointers.sub(index),
+    };
   }
+
+  readonly path = (file: number): string =>
+    this.#paths.getOrInsertComputed(file, () => valueFilePath(this.#options.folder, file));
 
   closeFile(file: number): Promise<void> {
     this.#paths.delete(file);
@@ -96,48 +99,56 @@ export class ValueReader {
     this.#isClosed = true;
     return this.#options.rangeReader.close();
   }
-
-  #mergeReads(pointers: readonly ValuePointer[], maxGapBytes: number): readonly MergedRead[] {
-    const at = (index: number): ValuePointer => pointers[index] as ValuePointer;
-    const order = pointers
-      .map((_, index) => index)
-      .toSorted((a, b) => at(a).file - at(b).file || at(a).offset - at(b).offset);
-    const reads: MergedRead[] = [];
-    let last: MergedRead | undefined;
-    for (const index of order) {
-      const { file, offset, length } = at(index);
-      if (last?.file === file && offset <= last.position + last.length + maxGapBytes) {
-        last.length = Math.max(last.length, offset + length - last.position);
-        last.indexes.push(index);
-      } else {
-        last = { file, path: this.#path(file), position: offset, length, indexes: [index] };
-        reads.push(last);
-      }
-    }
-    return reads;
-  }
-
-  #path(file: number): string {
-    let path = this.#paths.get(file);
-    if (path === undefined) this.#paths.set(file, (path = valueFilePath(this.#options.folder, file)));
-    return path;
-  }
 }
 
-/** Returns the records in the order of the pointers, with undefined for each that does not match its checksum. */
-function extractRecords(
-  pointers: readonly ValuePointer[],
-  reads: readonly MergedRead[],
-  contents: readonly Uint8Array[],
-): readonly (Uint8Array | undefined)[] {
-  const records = Array.from<Uint8Array | undefined>({ length: pointers.length });
-  for (const [readIndex, { position, indexes }] of reads.entries()) {
-    const bytes = contents[readIndex] as Uint8Array;
-    for (const index of indexes) {
-      const { offset, length, crc } = pointers[index] as ValuePointer;
-      const record = bytes.subarray(offset - position, offset - position + length);
-      if (record.length === length && crc32c(record) === crc) records[index] = record;
+/** The reads that cover some records. */
+interface ReadPlan {
+  readonly ranges: FileRanges;
+  /** Where each record begins in the bytes of the ranges. */
+  readonly starts: readonly number[];
+  /** The positions of the pointers, in the order of those bytes. */
+  readonly order: readonly number[];
+}
+
+/**
+ * Verifies all records with one checksum, because a call for each costs more than reading it. It clears the bytes between
+ * the records, so that the checksums in the pointers add up to that of all bytes.
+ */
+function matchesAll(pointers: Pointers, { starts, order }: ReadPlan, bytes: Uint8Array): boolean {
+  let [crc, end] = [0, 0];
+  for (const index of order) {
+    const start = starts[index] as number;
+    // A record has been requested twice.
+    if (start < end) return false;
+    if (start > end) {
+      bytes.fill(0, end, start);
+      crc = ~combineCrc32c(~crc, 0, start - end);
     }
+    crc = combineCrc32c(crc, pointers.crc(index), pointers.length(index));
+    end = start + pointers.length(index);
   }
-  return records;
+  return crc32c(bytes) === crc;
+}
+
+function mergeReads(pointers: Pointers, maxGapBytes: number, isWanted: (index: number) => boolean): ReadPlan {
+  const [order, starts, ranges]: [number[], number[], number[]] = [[], [], []];
+  for (let index = 0; index < pointers.count; index++) {
+    starts.push(0);
+    if (isWanted(index)) order.push(index);
+  }
+  order.sort((a, b) => pointers.file(a) - pointers.file(b) || pointers.offset(a) - pointers.offset(b));
+  let [file, position, end, start] = [-1, 0, 0, 0];
+  for (const index of order) {
+    const offset = pointers.offset(index);
+    if (pointers.file(index) !== file || offset > end + maxGapBytes) {
+      start += end - position;
+      file = pointers.file(index);
+      position = end = offset;
+      ranges.push(file, position, 0);
+    }
+    end = Math.max(end, offset + pointers.length(index));
+    ranges[ranges.length - 1] = end - position;
+    starts[index] = start + offset - position;
+  }
+  return { ranges, starts, order };
 }

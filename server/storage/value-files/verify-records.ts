@@ -1,61 +1,51 @@
-import { bucketRange } from "../backend/buckets.ts";
-import { decodeRevision, encodeRevision } from "../backend/revision.ts";
-import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
-import type { StoreRange, StoreRow } from "../backend/store.ts";
-import { isPointerRow } from "../backend/value-pointer.ts";
+import { must } from "../../lib/base/assert.ts";
+import type { Revision } from "../../lib/base/ids.ts";
+import { DamageError } from "../../lib/ports/damage-error.ts";
+import { DiskError } from "../../lib/ports/disk-error.ts";
+import { POINTER_BYTES, Pointers } from "../backend/pointers.ts";
+import type { RecordId } from "../backend/revision.ts";
 import { VERIFY_STEP_BYTES, type VerifyRange, type VerifyStep } from "../backend/verification.ts";
-import { concatBytes } from "../../lib/base/bytes.ts";
-import type { Damage } from "../../lib/ports/damage-error.ts";
-import type { StoreComponents } from "./record-mover.ts";
-import { resolvedBytes, takeRows } from "./value-scan.ts";
+import { findPointerRow, type PointerRow } from "./pointer-row.ts";
+import type { StoreComponents } from "./store-components.ts";
+import { SCAN_GAP_BYTES } from "./value-reader.ts";
 
 /**
- * The bounds of the rows that a step reads. Within them, it reads twice as many as the previous step has used. A pointer
- * is so small that the byte limit alone would read a thousand rows, of which a step uses only a few.
- */
-const MIN_STEP_ROWS = 16;
-const MAX_STEP_ROWS = 256;
-
-/**
- * Verifies the records that rows point to, in the order of their revisions. Value files hold no checksums, so only the
- * rows can tell what is in them. Each step has a scan of its own, because a long scan would delay garbage collection.
+ * Verifies the pointer rows and their records, in the order of the revisions. Value files hold no checksums, so only the
+ * rows can tell what is in them. Each step looks its row up again, because a long scan would delay garbage collection.
  */
 export async function* verifyRecords(
   components: StoreComponents,
   { from, lastRevision }: VerifyRange,
 ): AsyncGenerator<VerifyStep> {
   if (from?.part === "wal") return;
-  let at = from?.part === "records" ? from.at : 0;
-  let rowLimit = MAX_STEP_ROWS;
-  for (let range = { from: keyAt(at), to: keyAt(lastRevision + 1) }; ;) {
-    const { rows, damage } = await verifyNextRows(components, range, rowLimit);
-    rowLimit = Math.min(Math.max(2 * rows.length, MIN_STEP_ROWS), MAX_STEP_ROWS);
-    const last = rows.at(-1);
-    if (!last) return;
-    range = { ...range, from: concatBytes([last[0], Uint8Array.of(0)]) };
-    at = decodeRevision(last[0], 1)?.main ?? at;
-    yield { position: { part: "records", at }, bytes: rows.reduce((sum, row) => sum + resolvedBytes(row), 0), damage };
+  const { directory, lookupPins } = components;
+  for (let next: RecordId = { main: from?.part === "records" ? from.at : 0, sub: 0 }; next.main <= lastRevision;) {
+    const row = directory.rows[findPointerRow(directory.rows, next)];
+    if (!row) return;
+    const { last, bytes, damage } = await verifyRow(components, row, next, lastRevision).finally(lookupPins.pin());
+    yield { position: { part: "records", at: Math.min(last.main, lastRevision) }, bytes, damage };
+    next = { main: last.main, sub: last.sub + 1 };
   }
 }
 
-function verifyNextRows(
-  { rows: rowStore, reader, lookupPins }: StoreComponents,
-  range: StoreRange,
-  rowLimit: number,
-): Promise<{ readonly rows: readonly StoreRow[]; readonly damage: readonly Damage[] }> {
-  return retryAbortedScan(async () => {
-    const scan = rowStore.scan(range);
-    const unpin = lookupPins.pin();
-    try {
-      const rows = takeRows(await scan.next(VERIFY_STEP_BYTES, rowLimit), 0, VERIFY_STEP_BYTES);
-      return { rows, damage: await reader.verify(rows.filter(([key, value]) => isPointerRow(key, value))) };
-    } finally {
-      unpin();
-      await scan.close();
-    }
-  });
-}
-
-function keyAt(revision: number): Uint8Array {
-  return bucketRange("key", encodeRevision(revision, 0, false)).from;
+/** Verifies a row, and as many of its records as fit into one step. */
+async function verifyRow(
+  { directory, reader }: StoreComponents,
+  row: PointerRow,
+  from: RecordId,
+  lastRevision: Revision,
+): Promise<Omit<VerifyStep, "position"> & { readonly last: RecordId }> {
+  const content = must((await directory.read([row], { isVerification: true }))[0]);
+  let bytes = row.count * POINTER_BYTES;
+  if (content instanceof DamageError) return { last: row.last, bytes, damage: [content.damage] };
+  if (content instanceof DiskError) throw content;
+  const step = new Pointers(content.count);
+  const end = content.lowerBound({ main: lastRevision + 1, sub: 0 });
+  let index = content.lowerBound(from);
+  for (; index < end && bytes < VERIFY_STEP_BYTES; index++) {
+    step.pushFrom(content, index);
+    bytes += content.length(index);
+  }
+  const { damage } = await reader.inspect(step, SCAN_GAP_BYTES);
+  return { last: index < end ? content.revision(index - 1) : row.last, bytes, damage: [...damage.values()] };
 }

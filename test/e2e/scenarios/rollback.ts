@@ -2,21 +2,21 @@ import { randomBytes } from "node:crypto";
 import { must } from "#/server/lib/base/assert.ts";
 import { loadImage } from "#/tools/kubernetes/cluster.ts";
 import { ensureReleaseBuilt, releaseFolder } from "#/test/integration/promises/built-release.ts";
-import { BEFORE_FORMAT_4 } from "#/test/integration/promises/releases.ts";
+import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
 import { waitUntil } from "#/test/support/time/wait-until.ts";
 import type { ClusterUnderTest } from "../harness/cluster-under-test.ts";
 import type { Scenario } from "../harness/scenario.ts";
 import type { TestCase } from "../harness/test-case.ts";
 
 const ROLLOUT_LIMIT_MS = 480_000;
-const OLD_IMAGE = `localhost/kvorum:${BEFORE_FORMAT_4.name}`;
+const OLD_IMAGE = `localhost/kvorum:${LAST_RELEASE.name}`;
 
 /** Upgrades from a release with an older data format, and rolls back to it although it cannot open the volumes. */
 export const scenario: Scenario = {
   title: "an upgrade keeps the data, and so does a helm rollback to a release that cannot open it",
   run: async (test) => {
-    await ensureReleaseBuilt(BEFORE_FORMAT_4);
-    const folder = releaseFolder(BEFORE_FORMAT_4);
+    await ensureReleaseBuilt(LAST_RELEASE);
+    const folder = releaseFolder(LAST_RELEASE);
     await loadImage({ folder, image: OLD_IMAGE });
     try {
       await test.operator.install(OLD_IMAGE, folder);
@@ -30,8 +30,6 @@ export const scenario: Scenario = {
 async function changeReleases(test: TestCase): Promise<void> {
   const cluster = await test.createCluster("x", { replicas: 3 });
   await cluster.waitUntilSettled(3);
-  // The current CRD lacks this field, and the stored cluster must keep running.
-  await test.kubectl("patch", "etcdcluster", "x", "--type=merge", '--patch={"spec":{"storage":{"valueFiles":true}}}');
   const values = new Map<string, Buffer>();
   const step = async (name: string, action: () => Promise<unknown>, restartsAll: boolean): Promise<void> => {
     const { image } = test;
@@ -41,12 +39,9 @@ async function changeReleases(test: TestCase): Promise<void> {
     const time = await cluster.waitUntilRecovered(3, uids, ROLLOUT_LIMIT_MS);
     const images = await test.kubectl("get", "pods", "x-0", "x-1", "x-2", "--output=jsonpath={..spec..image}");
     test.check(images === [image, image, image].join(" "), `${name}: after ${time} the members run ${images}`);
-    const [{ command, resources }] = (await cluster.pod(0)).spec.containers;
-    const hasDefaults = command.some((flag) => flag.includes("compaction")) || resources.requests !== undefined;
-    test.check(!hasDefaults, `${name}: the stored cluster gets neither compaction nor requests`);
     const formats = ((await cluster.status()).members ?? []).map(({ dataFormat }) => dataFormat);
     test.check(
-      formats.length === 3 && formats.every((reported) => reported === 4),
+      formats.length === 3 && formats.every((reported) => reported === 5),
       `${name}: the reported formats are ${JSON.stringify(formats)}`,
     );
     test.check(await hasValues(cluster, values), `${name}: every member has all ${String(values.size)} large values`);
@@ -60,7 +55,7 @@ async function changeReleases(test: TestCase): Promise<void> {
 async function rollBackAndRepair(test: TestCase, cluster: ClusterUnderTest): Promise<void> {
   await test.operator.rollBack();
   const isRefused = async (): Promise<true | undefined> =>
-    JSON.stringify(await cluster.status()).includes("has format 4, written by a newer release") || undefined;
+    JSON.stringify(await cluster.status()).includes("has format 5, written by a newer release") || undefined;
   await waitUntil("a member refuses its volume", isRefused, { timeoutMs: ROLLOUT_LIMIT_MS, everyMs: 500 });
   await test.operator.install(test.image);
 }

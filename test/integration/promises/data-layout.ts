@@ -8,7 +8,7 @@ export interface DataLayout {
   readonly hasValueFiles: boolean;
 }
 
-export const CURRENT_LAYOUT: DataLayout = { format: "4\n", hasValueFiles: true };
+export const CURRENT_LAYOUT: DataLayout = { format: "5\n", hasValueFiles: true };
 
 export function layoutOf({ dataDir }: { readonly dataDir: string }): DataLayout {
   return {

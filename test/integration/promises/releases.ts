@@ -5,9 +5,3 @@ import type { BuildableCommit } from "./built-release.ts";
  * its interfaces: `npm test -- test/external/package/releases --update`.
  */
 export const LAST_RELEASE: BuildableCommit = { name: "e8db7215", commit: "e8db7215dc231bba2f9d8d8a3fb50511de5a7baa" };
-
-/** The newest release that writes data directories before format 4, and refuses that format. */
-export const BEFORE_FORMAT_4: BuildableCommit = {
-  name: "b60c2525",
-  commit: "b60c25256516a9f82476b1953d998d41e3c0f72f",
-};

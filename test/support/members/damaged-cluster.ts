@@ -2,7 +2,7 @@ import type { TestContext } from "vitest";
 import { must } from "#/server/lib/base/assert.ts";
 import { Compare_CompareTarget as CompareTarget, KV } from "#/server/lib/proto/gen/rpc_pb.js";
 import { bytes } from "../clients/etcd-client.ts";
-import { findText, flipBit } from "../storage/damaged-files.ts";
+import { findText, flipBit, pointerBytes } from "../storage/damaged-files.ts";
 import { waitUntil } from "../time/wait-until.ts";
 import { Cluster, startAll, type ClusterMember } from "./cluster.ts";
 import { agreedLeader, makeLeader } from "./leadership.ts";
@@ -11,7 +11,7 @@ import { serverBinary, type ServerBinary } from "./server-binary.ts";
 export interface DamagedClusterOptions {
   /** For each of the first members, the number of the key whose value it has lost. */
   readonly damagedKeys: readonly number[];
-  /** Whether the values are in LevelDB's tables, and not in value files. */
+  /** Whether the damage is to the pointers in LevelDB's tables, and not to the value files. */
   readonly isInTable?: boolean;
   /** The server of the third member. */
   readonly third?: ServerBinary;
@@ -19,12 +19,12 @@ export interface DamagedClusterOptions {
 }
 
 const KEYS = 3;
-/** The keys between two of the others, so that each of those has a block of a table to itself. */
-const FILLERS = 10;
+/** The keys between two of the others, so that each of those has a row of pointers to itself. */
+const FILLERS = 128;
 
 /** Returns the value of the key `k/NUMBER` in a damaged cluster. */
-export function valueOf(keyNumber: number, isInTable = false): string {
-  return `value ${String(keyNumber)}`.padEnd(isInTable ? 1900 : 4000, ".");
+export function valueOf(keyNumber: number): string {
+  return `value ${String(keyNumber)}`.padEnd(4000, ".");
 }
 
 /** Starts three members with the keys `k/0` to `k/2`. Resolves when each damaged member has reported its damage. */
@@ -44,9 +44,8 @@ export async function damagedCluster(
   await cluster.start();
   const { client } = cluster.member(2);
   for (let number = 0; number <= KEYS; number++) {
-    for (let count = 0; count < (isInTable ? FILLERS : 0); count++)
-      await client.put("filler", valueOf(-1, true), 30_000);
-    if (number < KEYS) await client.put(`k/${String(number)}`, valueOf(number, isInTable), 30_000);
+    for (let count = 0; count < (isInTable ? FILLERS : 0); count++) await client.put("filler", "filler", 30_000);
+    if (number < KEYS) await client.put(`k/${String(number)}`, valueOf(number), 30_000);
   }
   await Promise.all(cluster.members.map((member) => member.client.range({ key: Buffer.from("k/0") }, 30_000)));
   // A restart empties the caches.
@@ -56,7 +55,10 @@ export async function damagedCluster(
   const suffix = isInTable ? ".ldb" : ".val";
   await Promise.all(
     damagedKeys.map(async (number, index) => {
-      const [member, text] = [cluster.member(index), `value ${String(number)}`];
+      const [member, text] = [
+        cluster.member(index),
+        isInTable ? pointerBytes(1 + (FILLERS + 1) * (number + 1)) : `value ${String(number)}`,
+      ];
       await waitUntil("the value is in its file", () => findText(member.dataDir, suffix, text));
       flipBit(member.dataDir, suffix, text);
       await member.logged("found damaged data");

@@ -1,5 +1,3 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { seriesValue } from "#/operator/types/metrics-text.ts";
 import { KV } from "#/server/lib/proto/gen/rpc_pb.js";
@@ -35,7 +33,7 @@ export async function killWithinRewrite(member: ClusterMember, count: number): P
   const rewrite = rewriteLargeValues(member, count).catch(() => true);
   const isWithin = async (): Promise<boolean> => {
     const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
-    return formatOf(member) !== "4\n" && seriesValue(metrics, "kvorum_value_cache_misses_total") >= FETCHES_BEFORE_KILL;
+    return seriesValue(metrics, "kvorum_value_cache_misses_total") >= FETCHES_BEFORE_KILL;
   };
   while (!(await Promise.race([rewrite, sleep(1)])) && !(await isWithin()));
   await member.kill();
@@ -46,8 +44,4 @@ export async function describeLargeValues({ client }: ClusterMember) {
   const { kvs } = await client.range({ ...LARGE_KEYS, keysOnly: true }, TIMEOUT_MS);
   const [first] = (await client.range({ key: largeKey(0) }, TIMEOUT_MS)).kvs;
   return [kvs.length, hasLargeValue(0, first), ...new Set(kvs.map(({ version }) => Number(version)))];
-}
-
-export function formatOf({ dataDir }: Pick<ClusterMember, "dataDir">): string {
-  return readFileSync(join(dataDir, "member/format"), "utf8");
 }

@@ -20,7 +20,7 @@ export function overwrite(file: string, offset: number, bytes: Uint8Array): void
 export function findText(
   folder: string,
   suffix: string,
-  text: string,
+  text: string | Uint8Array,
 ): { readonly file: string; readonly offset: number } | undefined {
   return filesEndingWith(folder, suffix)
     .map((file) => ({ file, offset: readFileSync(file).indexOf(text) }))
@@ -28,9 +28,15 @@ export function findText(
 }
 
 /** Flips the lowest bit of the text's last byte in a file with the suffix, and returns that file. */
-export function flipBit(folder: string, suffix: string, text: string): string {
+export function flipBit(folder: string, suffix: string, text: string | Uint8Array): string {
   const found = findText(folder, suffix, text);
-  if (!found) throw new Error(`no ${suffix} file in ${folder} contains ${text}`);
-  overwrite(found.file, found.offset + text.length - 1, Uint8Array.of(text.charCodeAt(text.length - 1) ^ 1));
+  if (!found) throw new Error(`no ${suffix} file in ${folder} contains ${String(text)}`);
+  const bytes = Buffer.from(text);
+  overwrite(found.file, found.offset + bytes.length - 1, Uint8Array.of((bytes.at(-1) ?? 0) ^ 1));
   return found.file;
+}
+
+/** Returns the bytes with which the pointer to a revision's first record begins, if that is a put in the first value file. */
+export function pointerBytes(revision: number): Uint8Array {
+  return new Uint8Array(Uint32Array.of(0, revision, 0, 1).buffer);
 }

@@ -1,6 +1,10 @@
 import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
 import { SortedMap } from "#/server/lib/base/sorted-map.ts";
 import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
+import { must } from "#/server/lib/base/assert.ts";
+import { crc32c } from "#/server/lib/base/crc32c.ts";
+import { Pointers } from "#/server/storage/backend/pointers.ts";
+import { decodeRevision } from "#/server/storage/backend/revision.ts";
 
 /**
  * An in-memory store for tests and simulations. Writes are visible immediately. A scan sees the rows that existed when
@@ -40,6 +44,10 @@ export class MemoryStore implements Store {
     };
   }
 
+  pointers(range: StoreRange, nextRowLimit?: () => number | undefined): AsyncIterable<Pointers> {
+    return pointersOfScan(this.scan(range), nextRowLimit);
+  }
+
   async *verify(): AsyncGenerator<never> {
     yield* [];
   }
@@ -68,6 +76,23 @@ export class MemoryStore implements Store {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+}
+
+/** Yields the lengths and checksums of a scan's records, for a store without value files. It closes the scan. */
+export async function* pointersOfScan(
+  scan: StoreScan,
+  nextRowLimit?: () => number | undefined,
+): AsyncGenerator<Pointers> {
+  try {
+    for (let rows; (rows = await scan.next(256 * 1024, nextRowLimit?.())).length > 0;) {
+      const pointers = new Pointers(rows.length);
+      for (const [key, value] of rows)
+        pointers.push(must(decodeRevision(key, 1)), { file: 0, offset: 0, length: value.length, crc: crc32c(value) });
+      yield pointers;
+    }
+  } finally {
+    await scan.close();
   }
 }
 

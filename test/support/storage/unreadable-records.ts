@@ -9,6 +9,7 @@ import type { Replica } from "#/server/member/data-dir/replica.ts";
 import { DamageError } from "#/server/lib/ports/damage-error.ts";
 import type { PeerCalls } from "#/server/lib/ports/network.ts";
 import { RecordSource } from "#/server/member/tasks/store/record-source.ts";
+import { pointersOfScan } from "./memory-store.ts";
 
 /** Returns a view of a store in which every lookup and every batch of a scan fails if it has one of these revisions. */
 export function withUnreadableRecords(store: Store, revisions: readonly Revision[], expectedCrc?: number): Store {
@@ -16,8 +17,9 @@ export function withUnreadableRecords(store: Store, revisions: readonly Revision
     const met = keys.find((key) => key[0] === KEY_PREFIX && revisions.includes(decodeRevision(key, 1)?.main ?? 0));
     if (met) throw new DamageError("read", damageOfRow({ file: "000001.val", reason: "corrupt" }, met), expectedCrc);
   };
-  return {
+  const view: Store = {
     ...storeMethods(store),
+    pointers: (range) => pointersOfScan(view.scan(range)),
     async getMany(keys) {
       check(keys);
       return store.getMany(keys);
@@ -35,6 +37,7 @@ export function withUnreadableRecords(store: Store, revisions: readonly Revision
       };
     },
   };
+  return view;
 }
 
 /** Returns the record source of member 1. Its connected peers have the IDs from 2 on, and respond with these functions. */

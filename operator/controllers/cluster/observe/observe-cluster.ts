@@ -57,6 +57,7 @@ import { observeReplacement } from "./observe-replacement.ts";
 import { observeSettings } from "./observe-settings.ts";
 import { compacts } from "../../../types/cluster/effective-settings.ts";
 import { primaryDefaults } from "../../../plan/cluster/partner/primary-defaults.ts";
+import { memberImage } from "../../../resources/pod/member-image.ts";
 
 /** An observation, together with the Kubernetes objects that it was built from. */
 export interface Observed {
@@ -132,7 +133,7 @@ export async function observeCluster(
     statefulSet: statefulSet && {
       ...statefulSet,
       ...claimTemplateState(cluster, objects),
-      ...observeLimits(cluster, objects, pods, change),
+      ...observeLimits(cluster, objects, pods, change, memberImage(cluster.spec, dependencies.platform)),
       ...(problem !== undefined && { problem }),
     },
     pods,

@@ -5,9 +5,10 @@ import type { TemplateChange } from "../../../resources/workload/template-change
 import { wasBootstrapped } from "../../../types/cluster/incarnation.ts";
 import type { EtcdCluster } from "../../../types/cluster/etcd-cluster.ts";
 import type { ClusterObjects, StoredPod } from "../cluster-objects.ts";
+import { WRITTEN_FORMAT } from "../../image-format.ts";
 
 /**
- * Observes the members' storage quota and memory limit, both in the StatefulSet's pod template and in the template that
+ * Observes the members' storage quota, memory limit and image, both in the StatefulSet's pod template and in the template that
  * the spec requires. A memory limit is reported only if it is lower than that of a running pod.
  */
 export function observeLimits(
@@ -15,17 +16,34 @@ export function observeLimits(
   objects: ClusterObjects,
   pods: readonly Pod[],
   change: TemplateChange | undefined,
+  desiredImage: string,
 ): Pick<StatefulSet, keyof MemberLimits | "desiredLimits"> {
   const runningPods = objects.pods.filter(({ pod }) => {
     return pods.some(({ uid, process }) => uid === pod.metadata.uid && process.kind === "Running");
   });
   const memoryLimitIfLower = (bytes: number): MemberLimits =>
     runningPods.some(({ pod }) => bytes < podLimits(pod).memoryBytes) ? { lowerMemoryBytes: bytes } : {};
-  const { quota, memoryBytes } = podLimits(objects.statefulSet?.spec?.template);
-  const applied = { ...(quota !== undefined && { quotaBytes: quota }), ...memoryLimitIfLower(memoryBytes) };
+  const migrationsUnder = (image: string | undefined): MemberLimits => {
+    const migratingPods = runningPods.flatMap(({ pod }) => {
+      const found = pods.find(({ uid }) => uid === pod.metadata.uid);
+      const isOld = found?.process.kind === "Running" && (found.process.dataFormat ?? 0) < WRITTEN_FORMAT;
+      return isOld && podLimits(pod).image !== image ? [found.uid] : [];
+    });
+    return migratingPods.length > 0 ? { migratingPods } : {};
+  };
+  const { quota, memoryBytes, image } = podLimits(objects.statefulSet?.spec?.template);
+  const applied = {
+    ...(quota !== undefined && { quotaBytes: quota }),
+    ...memoryLimitIfLower(memoryBytes),
+    ...migrationsUnder(image),
+  };
   if (!change || change.cause === "None") return applied;
   const desiredMemory = memoryLimitIfLower(budgetedBytes(spec.resources?.limits?.["memory"], spec.server.ioThreads));
-  return { ...applied, desiredLimits: { quotaBytes: quotaBytes(spec, change.preserved.quota), ...desiredMemory } };
+  const desiredQuota = quotaBytes(spec, change.preserved.quota);
+  return {
+    ...applied,
+    desiredLimits: { quotaBytes: desiredQuota, ...desiredMemory, ...migrationsUnder(desiredImage) },
+  };
 }
 
 /** The observed state of a cluster's members. `problem` is the reason why the StatefulSet cannot create a pod. */
@@ -83,9 +101,16 @@ function podLimits(pod: Pick<StoredPod, "spec"> | undefined): {
   readonly memory: Quantity;
   readonly ioThreads: number;
   readonly memoryBytes: number;
+  readonly image: string | undefined;
 } {
   const container = pod?.spec?.containers[0];
   const command = container?.command ?? [];
   const [memory, ioThreads] = [container?.resources?.limits?.["memory"], ioThreadsFromCommand(command)];
-  return { quota: quotaFromCommand(command), memory, ioThreads, memoryBytes: budgetedBytes(memory, ioThreads) };
+  return {
+    quota: quotaFromCommand(command),
+    memory,
+    ioThreads,
+    memoryBytes: budgetedBytes(memory, ioThreads),
+    image: container?.image,
+  };
 }

@@ -7,10 +7,14 @@ import { dataTooLarge, defragmentToFit } from "../space/lower-quota.ts";
 import { sizedVoters, sizeText } from "../space/member-space.ts";
 import { awaitExpansion } from "../storage/await-expansion.ts";
 import { quantityValue } from "../../../types/schema/quantity.ts";
+import { claimAt } from "../member-pod.ts";
+
+/** The space that a migration needs beyond its copy. */
+const MIGRATION_MARGIN_BYTES = 64 * 1024 * 1024;
 
 /**
  * Delays a rollout until the members' data fits the quota and the memory limit of the new pod template, and the volumes
- * are large enough for that quota.
+ * are large enough for that quota and for a migration of the data.
  */
 export function awaitTemplateFit(observation: Observation): Decision | undefined {
   const { statefulSet, pods } = observation;
@@ -47,7 +51,7 @@ export function blockRestart({ recorded }: Observation, cause: string): Decision
 
 function awaitFit(observation: Observation, limits: MemberLimits | undefined): Decision | undefined {
   if (!limits) return undefined;
-  const cause = indexTooLarge(observation, limits.lowerMemoryBytes);
+  const cause = indexTooLarge(observation, limits.lowerMemoryBytes) ?? migrationTooLarge(observation, limits);
   return cause === undefined ? awaitQuotaFit(observation, limits.quotaBytes) : blockRestart(observation, cause);
 }
 
@@ -71,6 +75,23 @@ function awaitVolumes(observation: Observation, quotaBytes: number): Decision | 
   const waiting = isRaised ? awaitExpansion(observation, claims) : undefined;
   const explanation = `the quota of ${sizeText(quotaBytes)} waits for that, and no pod is restarted meanwhile`;
   return waiting && { ...waiting, message: `${waiting.message}; ${explanation}` };
+}
+
+/**
+ * A migration copies the small records and the saved key index, and a member that lacks the space does not start. A file
+ * system that grows at the restart gets its space from this rollout.
+ */
+function migrationTooLarge(observation: Observation, { migratingPods = [] }: MemberLimits): string | undefined {
+  for (const { uid, name, ordinal, process } of observation.pods) {
+    if (!migratingPods.includes(uid) || process.kind !== "Running") continue;
+    const { volumeFreeBytes = Infinity, indexBytes = 0 } = process.space ?? {};
+    const neededBytes = process.dbSizeInUse + indexBytes + MIGRATION_MARGIN_BYTES;
+    if (neededBytes <= volumeFreeBytes || claimAt(observation, ordinal)?.expansion?.stage === "FileSystemPending")
+      continue;
+    const sizes = `needs up to ${sizeText(neededBytes)} of free space, and its volume has ${sizeText(volumeFreeBytes)}`;
+    return `the new image migrates the data of ${name}, which ${sizes}: increase spec.storage.size, or compact and defragment`;
+  }
+  return undefined;
 }
 
 function indexTooLarge(observation: Observation, memoryBytes = Infinity): string | undefined {

@@ -6,7 +6,7 @@ import { logBytes } from "./continued-log.ts";
 
 const MIB = 1024 * 1024;
 /** Space for LevelDB's logs and compactions, and for the member's first writes. */
-const SPACE_MARGIN_BYTES = 64 * MIB;
+export const SPACE_MARGIN_BYTES: number = 64 * MIB;
 /** LevelDB's own bytes for a row, its pointer to a value file, and its part of the saved index without the key. */
 const ROW_BYTES = 64;
 /** The saved index repeats each key. A key is assumed to take no more than this, and never more than its record. */

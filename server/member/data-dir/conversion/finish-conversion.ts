@@ -11,7 +11,6 @@ import { storeFolder, storeFolders, syncDirectoryEntries } from "../store/store-
 import { readConversionMarker, removeConversionMarker, type Conversion } from "./conversion-marker.ts";
 import { discardUncommitted, stagedPaths } from "./staged-files.ts";
 import { writeKeptCompatibility } from "./kept-compatibility.ts";
-import { moveStore } from "../migrate-data-folder.ts";
 
 /** The files that only Kvorum has in `member`, and the temporary names under which it writes them. */
 const KVORUM_MEMBER_FILE =
@@ -77,7 +76,7 @@ async function installStore(disk: Disk, folder: DataFolder, { index, release }: 
   await writeFormat(disk, folder);
   if (!(await ensureEtcdGuard(disk, folder))) throw new DiskError("create", etcdDatabasePath(folder), noSpaceError());
   await moveStore(disk, folder, store).catch((error: unknown) => {
-    // `member/snap` is on another volume. The member's start says so.
+    // `member/snap` is on another volume. A member also finds its store in `member`.
     if (!(error instanceof DiskError && error.code === "EXDEV")) throw error;
   });
 }
@@ -115,4 +114,14 @@ async function removeMatching(disk: Disk, folder: string, matches: (name: string
 async function renameIfPresent(disk: Disk, from: string, folder: string, to: string): Promise<void> {
   if (await disk.exists(from)) await disk.rename(from, to);
   await disk.syncFolder(folder);
+}
+
+/** Moves the store into the folder that keeps etcd out. */
+async function moveStore(disk: Disk, folder: DataFolder, from: string): Promise<void> {
+  const to = join(folder.stores, basename(from));
+  if (from === to) return;
+  await disk.makeFolder(folder.stores);
+  await disk.syncFolder(folder.snapshots);
+  await disk.rename(from, to);
+  for (const path of [folder.stores, folder.member]) await disk.syncFolder(path);
 }

@@ -268,7 +268,7 @@ async function makeStore(
   const limits = { quotaBytes: 0, maxLearners: 1, minLeaseTtlSeconds: 1, valueCacheBytes: 0 };
   const machine = new StateMachine({ ...limits, memberId: identity.selfId, persistLeaseCheckpoints: false });
   const loader = new ImportLoader(machine);
-  const store = await options.openStore(path, { isImport: true });
+  const store = await options.openStore(path);
   try {
     let lastRevision = 0;
     let isNewer = false;

@@ -17,6 +17,9 @@ const POSITION_ROWS: ReadonlySet<string> = new Set(
   [META.consistentIndex, META.term, META.confState].map((name) => Buffer.from(name).toString()),
 );
 
+/** The most bytes of a row's two lengths and their separators. */
+const MAX_PREFIX_BYTES = 24;
+
 /** Computes the origin of a restored member by hashing the rows of the snapshot as they are imported. */
 export class OriginHasher {
   readonly #hash = createHash("sha256");
@@ -28,11 +31,22 @@ export class OriginHasher {
 
   async *hashRows(chunks: AsyncIterable<readonly SnapshotRow[]>): AsyncGenerator<readonly SnapshotRow[]> {
     for await (const rows of chunks) {
-      for (const { bucket, key, value } of rows.filter(isData))
-        this.#hash
-          .update(`${bucket} ${String(key.length)} ${String(value.length)}\n`)
-          .update(key)
-          .update(value);
+      // One update for each row would cost more than the hash itself.
+      const data = rows.filter(isData);
+      const bytes = Buffer.allocUnsafe(
+        data.reduce(
+          (sum, row) => sum + MAX_PREFIX_BYTES + 3 * row.bucket.length + row.key.length + row.value.length,
+          0,
+        ),
+      );
+      let end = 0;
+      for (const { bucket, key, value } of data) {
+        end += bytes.write(`${bucket} ${String(key.length)} ${String(value.length)}\n`, end);
+        bytes.set(key, end);
+        bytes.set(value, (end += key.length));
+        end += value.length;
+      }
+      this.#hash.update(bytes.subarray(0, end));
       yield rows;
     }
   }

@@ -23,6 +23,7 @@ import { pageRange, readSavedIndexHeader } from "../../../storage/backend/saved-
 import { LostRecordReader, type LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";
 import { survivingRows, type SalvageSource } from "./salvage-source.ts";
+import type { Damage } from "../../../lib/ports/damage-error.ts";
 
 /** Revisions of which an unknown number of records is lost, with unknown keys. */
 export interface LostSpan {
@@ -35,6 +36,8 @@ export interface Survivors {
   readonly machine: StateMachine;
   readonly state: RecoveredState;
   readonly lostRecords: readonly LostRecord[];
+  /** The records in which a flipped bit has been corrected. */
+  readonly corrected: readonly Damage[];
   readonly lostSpans: readonly LostSpan[];
   readonly hasLostLeases: boolean;
   /** A record with an unknown key may have replaced any value up to this revision. It is 0 if there is none. */
@@ -57,11 +60,12 @@ export async function loadSurvivors(
   const machine = new StateMachine(MACHINE_OPTIONS);
   const loader = machine.loader();
   const reader = new LostRecordReader(machine.mvcc.index, compactedRevision);
-  const lostRecords: LostRecord[] = [];
+  const [lostRecords, corrected]: [LostRecord[], Damage[]] = [[], []];
   for await (const rows of survivingRows(source, copy, ALL_BUCKETS)) {
     for (const row of rows) {
       if (row.expectedCrc === undefined) loader.loadRow(row.key, row.value);
       else lostRecords.push(reader.read(row));
+      if (row.damage && row.expectedCrc === undefined) corrected.push(row.damage);
     }
   }
   const state = runToCompletion(loader.finish());
@@ -82,7 +86,7 @@ export async function loadSurvivors(
   // A finished compaction has left at most one record of each key, so none of those can have replaced a readable one.
   const doubtfulRevision = newestUnknown > compactedRevision ? newestUnknown : 0;
   const hasLostLeases = lostRows.some((rows) => touches(rows, "lease"));
-  return { machine, state, lostRecords, lostSpans, hasLostLeases, doubtfulRevision };
+  return { machine, state, lostRecords, corrected, lostSpans, hasLostLeases, doubtfulRevision };
 }
 
 function checkSalvageable(rows: DamagedRows): void {

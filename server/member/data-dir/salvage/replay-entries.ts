@@ -11,7 +11,7 @@ import type { InternalRaftRequest } from "../../../lib/proto/gen/raft_internal_p
 import type { Survivors } from "./load-survivors.ts";
 import type { LostRecord } from "./lost-record.ts";
 import { SalvageError } from "./salvage-error.ts";
-import type { SalvageSource } from "./salvage-source.ts";
+import { readCorrected, type SalvageSource } from "./salvage-source.ts";
 import { touchedKeys } from "./touched-keys.ts";
 import { confChangeOfEntry } from "../../../consensus/raft/conf-change.ts";
 
@@ -79,7 +79,10 @@ async function intactRecords(
   keys: readonly Uint8Array[],
   rows: readonly Uint8Array[],
 ): Promise<readonly Uint8Array[]> {
-  const records = await source.readRecords(rows.map((row, index) => [must(keys[index]), row] as const));
+  const records = await readCorrected(
+    source,
+    rows.map((row, index) => [must(keys[index]), row] as const),
+  );
   if (records.some(({ expectedCrc }) => expectedCrc !== undefined)) throw new DamagedRecordError();
   return records.map(({ value }) => value);
 }

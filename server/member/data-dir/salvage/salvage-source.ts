@@ -1,10 +1,17 @@
 import type { CopiedRows, SurvivingRow } from "../../../storage/backend/damaged-rows.ts";
 import { readAhead } from "../../../storage/backend/read-ahead.ts";
 import type { RowStore, StoreRange, StoreRow } from "../../../storage/backend/store.ts";
-import { decodePointer, isPointerRow } from "../../../storage/backend/value-pointer.ts";
+import { takeRows } from "../../../storage/backend/value-pointer.ts";
+import { must } from "../../../lib/base/assert.ts";
+import { correctFlippedBit } from "../../../lib/base/flipped-bit.ts";
+import { decodeRecordHeader, isTombstoneRecord } from "../../../state/mvcc/record-codec.ts";
+import { decodeRevision } from "../../../storage/backend/revision.ts";
 
 /** The bytes of rows, and of the records that they point to, that are read at a time. */
 const READ_BYTES = 1024 * 1024;
+
+/** Wider damage to a record of up to this size passes for one flipped bit in at most one of 250,000 cases. */
+const MAX_CORRECTED_RECORD_BYTES = 2048;
 
 /** Read access to the files of a damaged store. */
 export interface SalvageSource {
@@ -23,15 +30,34 @@ export async function* survivingRows(
   const scan = copy.scan(range);
   try {
     for await (const rows of readAhead(scan, READ_BYTES)) {
-      let [from, bytes] = [0, 0];
-      for (const [index, [key, value]] of rows.entries()) {
-        if (isPointerRow(key, value)) bytes += decodePointer(value).length;
-        if (bytes < READ_BYTES && index < rows.length - 1) continue;
-        yield await source.readRecords(rows.slice(from, index + 1));
-        [from, bytes] = [index + 1, 0];
+      for (let rest = rows; rest.length > 0;) {
+        const taken = takeRows(rest, READ_BYTES);
+        rest = rest.slice(taken.length);
+        yield await readCorrected(source, taken);
       }
     }
   } finally {
     await scan.close();
   }
+}
+
+/** Reads the records of rows, and corrects a single flipped bit in a small one. */
+export async function readCorrected(
+  source: SalvageSource,
+  rows: readonly StoreRow[],
+): Promise<readonly SurvivingRow[]> {
+  return (await source.readRecords(rows)).map((row) => {
+    const { key, expectedCrc, damage } = row;
+    if (expectedCrc === undefined || row.value.length > MAX_CORRECTED_RECORD_BYTES) return row;
+    const value = new Uint8Array(row.value);
+    return correctFlippedBit(value, expectedCrc) && isRecordAt(key, value)
+      ? { key, value, ...(damage && { damage }) }
+      : row;
+  });
+}
+
+/** A lost file has so many records that one of them may look like a single flipped bit. */
+function isRecordAt(storeKey: Uint8Array, record: Uint8Array): boolean {
+  const { main, isTombstone } = must(decodeRevision(storeKey, 1));
+  return isTombstone ? isTombstoneRecord(record) : Number(decodeRecordHeader(record)?.modRevision) === main;
 }

@@ -70,7 +70,7 @@ export async function salvage(options: SalvageOptions, target: RestoreTarget): P
     keptRows(source, copy, survivors, selection),
     options.folder.root,
   );
-  return { dropped: selection.dropped, corrected, problem };
+  return { dropped: selection.dropped, corrected: [...corrected, ...survivors.corrected], problem };
 }
 
 /**

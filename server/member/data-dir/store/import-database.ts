@@ -15,6 +15,7 @@ import { formatTermHistory, type TermHistory } from "../../../lib/base/term-hist
 import type { SnapshotMetadata } from "../../../lib/proto/raft-message.ts";
 import type { SnapshotRow } from "../../../storage/snapshot/snapshot-file.ts";
 import type { ImportLoader } from "./import-loader.ts";
+import { decodeRevision } from "../../../storage/backend/revision.ts";
 
 /** The size at which a batch of rows is written to the store. A batch may exceed it. */
 const BATCH_BYTES = 1024 * 1024;
@@ -53,8 +54,9 @@ export async function importDatabase(
       const row = plan.change?.(sourceRow) ?? sourceRow;
       if (!isBucket(row.bucket) || !plan.visit(row)) continue;
       const key = row.bucket === "key" ? recordKey(slab, row.key) : bucketKey(row.bucket, row.key);
-      batch.push({ key, value: row.value });
       plan.loader?.loadRow(key, row.value);
+      // A record without a revision has no place in the store. The loader rejects the import because of it.
+      if (row.bucket !== "key" || decodeRevision(row.key)) batch.push({ key, value: row.value });
       bytes += row.key.length + row.value.length;
     }
     if (bytes < BATCH_BYTES) continue;

@@ -4,7 +4,10 @@ import type { Disk } from "../../../lib/ports/disk.ts";
 import type { DataFolder } from "../data-folder.ts";
 import { isFile } from "../safeguards/etcd-guard.ts";
 
-const STORE_FOLDER = /^store-([0-9a-f]{16})$/;
+/** A migration appends this to the name of the store that it replaces. */
+export const REPLACED_SUFFIX = ".old";
+
+const STORE_FOLDER = /^store-([0-9a-f]{16})(?:\.old)?$/;
 
 /** Returns the folder of a store that was created at `index`, which is 0 or the index of a snapshot. */
 export function storeFolder(folder: DataFolder, index: Index): string {
@@ -33,7 +36,11 @@ export async function allStoreFolders(disk: Disk, folder: DataFolder): Promise<r
 /** Returns the stores in a folder, oldest first. The path may be missing, or be etcd's database. */
 export async function storeFolders(disk: Disk, path: string): Promise<readonly string[]> {
   if (!(await disk.exists(path)) || (await isFile(disk, path))) return [];
-  return (await disk.list(path)).filter((name) => STORE_FOLDER.test(name)).map((name) => join(path, name));
+  const names = (await disk.list(path)).filter((name) => STORE_FOLDER.test(name));
+  // Of two stores with the same index, the replaced one has the longer name.
+  return names
+    .toSorted((a, b) => parseStoreIndex(a) - parseStoreIndex(b) || b.length - a.length)
+    .map((name) => join(path, name));
 }
 
 /**

@@ -1,7 +1,5 @@
 import { BUCKETS, bucketRange, splitBucketKey } from "../../../storage/backend/buckets.ts";
 import { retryAbortedScan } from "../../../storage/backend/scan-aborted-error.ts";
-import type { StoreScan } from "../../../storage/backend/store.ts";
-import { decodePointer, isPointerRow } from "../../../storage/backend/value-pointer.ts";
 import { DomainError } from "../../../lib/base/domain-error.ts";
 import type { Revision } from "../../../lib/base/ids.ts";
 import { BackendHash, HashKv, type HashKvResult, type HashPoint } from "../../../state/mvcc/hash.ts";
@@ -104,7 +102,7 @@ export class Hashing {
    * Computes HashKV for the revision and compaction revision in `point`. The caller must prevent the hashed rows from
    * being deleted. Returns undefined if a snapshot has replaced the store. Fails with `compacted`.
    *
-   * It takes the checksum of a large record from its pointer, so its cost depends on the number of rows. It finds members
+   * It takes each record's checksum from its pointer, so its cost depends on the number of records. It finds members
    * that have diverged, but not damaged value files.
    */
   async #hashAt(point: HashPoint, context: RequestContext, pace?: BackgroundPace): Promise<HashKvResult | undefined> {
@@ -112,18 +110,19 @@ export class Hashing {
     const { machine } = replica;
     const keep = await workQueue.run(machine.mvcc.buildKeepSet(point), pace);
     await flusher.flush();
-    const range = recordRange(0, point.revision);
-    return retryAbortedScan(async () => {
-      if (replica.machine !== machine) return undefined;
-      const hash = new HashKv({ ...point, keep });
-      const onRow = (storeKey: Uint8Array, value: Uint8Array): void => {
-        const { key } = splitBucketKey(storeKey);
-        if (isPointerRow(storeKey, value)) hash.pointerRow(key, decodePointer(value));
-        else hash.row(key, value);
-      };
-      await this.#scanRows(replica.store.scan(range, { keepsPointers: true }), context, onRow, pace);
+    if (replica.machine !== machine) return undefined;
+    const hash = new HashKv({ ...point, keep });
+    const unpin = this.#options.scanPins.pin();
+    try {
+      for await (const pointers of replica.store.pointers(recordRange(0, point.revision), pace?.nextRowLimit)) {
+        if (context.isCancelled) throw new DomainError("canceled");
+        hash.pointers(pointers);
+        await (pace ? workQueue.nextAtPace(pace) : workQueue.next());
+      }
       return hash.result();
-    });
+    } finally {
+      unpin();
+    }
   }
 
   /** Computes the hash of all buckets. */
@@ -132,34 +131,27 @@ export class Hashing {
   }
 
   async #hash(context: RequestContext): Promise<number> {
-    await this.#options.flusher.flush();
-    const hash = new BackendHash();
-    for (const bucket of BUCKETS) {
-      hash.bucket(bucket);
-      const range = bucket === "key" ? recordRange(0, this.#options.flusher.flushedRevision) : bucketRange(bucket);
-      await this.#scanRows(this.#options.replica.store.scan(range), context, (storeKey, value) => {
-        hash.row(splitBucketKey(storeKey).key, value);
-      });
-    }
-    return hash.result();
-  }
-
-  /** Visits all rows of a scan, and closes it. */
-  async #scanRows(
-    scan: StoreScan,
-    context: RequestContext,
-    onRow: (storeKey: Uint8Array, value: Uint8Array) => void,
-    pace?: BackgroundPace,
-  ): Promise<void> {
-    const unpin = this.#options.scanPins.pin();
+    const { replica, flusher, scanPins } = this.#options;
+    // The scans are opened before another flush can begin, so they see one state.
+    const scans = await flusher.flushAndRun(() =>
+      BUCKETS.map((bucket) => {
+        const range = bucket === "key" ? recordRange(0, flusher.flushedRevision) : bucketRange(bucket);
+        return { bucket, scan: replica.store.scan(range) };
+      }),
+    );
+    const unpin = scanPins.pin();
     try {
-      for await (const rows of readAhead(scan, SLICE_BYTES, { nextRowLimit: pace?.nextRowLimit })) {
-        if (context.isCancelled) throw new DomainError("canceled");
-        for (const [key, value] of rows) onRow(key, value);
-        await pace?.pause();
+      const hash = new BackendHash();
+      for (const { bucket, scan } of scans) {
+        hash.bucket(bucket);
+        for await (const rows of readAhead(scan, SLICE_BYTES)) {
+          if (context.isCancelled) throw new DomainError("canceled");
+          for (const [storeKey, value] of rows) hash.row(splitBucketKey(storeKey).key, value);
+        }
       }
+      return hash.result();
     } finally {
-      await scan.close();
+      await Promise.all(scans.map(({ scan }) => scan.close()));
       unpin();
     }
   }

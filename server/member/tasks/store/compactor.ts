@@ -14,6 +14,9 @@ import type { StoreFlusher } from "./store-flusher.ts";
 import { paceBesideRequests } from "./pace-beside-requests.ts";
 import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 
+/** A compaction waits for a flush once this many rows are buffered, because each deletion may rewrite a pointer row. */
+const MAX_BUFFERED_ROWS = 4096;
+
 export interface CompactorOptions {
   readonly replica: Replica;
   readonly flusher: StoreFlusher;
@@ -114,7 +117,7 @@ export class Compactor {
     this.#options.replica.machine.mvcc.compactionJobs.length > 1;
 
   async #compact(job: CompactionJob): Promise<void> {
-    const { replica, pins, workQueue, clock, logger, batchLimit, pauseMs } = this.#options;
+    const { replica, flusher, pins, workQueue, clock, logger, batchLimit, pauseMs } = this.#options;
     const startMs = clock.monotonicMs();
     const { machine } = replica;
     // Reads that began before the compaction may still refer to rows that it deletes. The responses to the entries just
@@ -143,7 +146,9 @@ export class Compactor {
       compaction.rowsPauseMs.observe(clock.monotonicMs() - indexedMs);
       deletedRows += rows.length;
       rowsSincePause += rows.length;
-      this.#options.flusher.onApplied();
+      flusher.onApplied();
+      if (rows.length > 0 && (machine.buffer.activeRows >= MAX_BUFFERED_ROWS || flusher.isOverfull))
+        await flusher.flush();
       if (rowsSincePause < batchLimit) {
         await workQueue.nextAtPace(pace);
         sliceStartMs = clock.monotonicMs();
@@ -151,12 +156,11 @@ export class Compactor {
       }
       rowsSincePause = 0;
       await pause(clock, pauseMs);
-      if (this.#options.flusher.isOverfull) await this.#options.flusher.flush();
       sliceStartMs = clock.monotonicMs();
     }
     if (replica.machine !== machine) return;
     machine.mvcc.finishCompaction(job);
-    this.#options.flusher.onApplied();
+    flusher.onApplied();
     compaction.deletedRows += deletedRows;
     compaction.lastUnixSeconds = clock.unixMs() / 1000;
     compaction.totalMs.observe(clock.monotonicMs() - startMs);

@@ -18,6 +18,7 @@ import { failAsDamaged } from "../../../lib/ports/damage-error.ts";
 import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
+import { keyAfter } from "../../../storage/backend/buckets.ts";
 
 /** The bytes that one scan reads. The record that reaches this size is the last. */
 const SCAN_BYTES = 512 * 1024;
@@ -81,7 +82,7 @@ export class StoredRevision {
       const rows = await retryAbortedScan(() => this.#scan()).catch(failAsDamaged);
       // A compaction at this very revision drops a put whose key the revision also deletes.
       if (rows.length === 0) throw new DomainError("compacted");
-      this.#unreadRows = { ...this.#unreadRows, from: Uint8Array.of(...must(rows.at(-1))[0], 0) };
+      this.#unreadRows = { ...this.#unreadRows, from: keyAfter(must(rows.at(-1))[0]) };
       this.#lastReadMs = clock.monotonicMs();
       const events = this.#eventsOf(rows);
       this.#unreadCount -= events.length;

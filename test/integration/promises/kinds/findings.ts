@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import { expect } from "vitest";
 import { must } from "#/server/lib/base/assert.ts";
 import type { ClusterMember } from "#/test/support/members/cluster.ts";
-import { filesEndingWith, findText, flipBit } from "#/test/support/storage/damaged-files.ts";
+import { filesEndingWith, findText, flipBit, pointerBytes } from "#/test/support/storage/damaged-files.ts";
 import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { CURRENT_LAYOUT, layoutOf } from "../data-layout.ts";
 import { startBuiltMember } from "../members.ts";
@@ -25,7 +25,7 @@ export const tableFinding: SampleKind = {
   write: (root) => saveFinding(root, ".ldb", `small value ${"y".repeat(48)}`),
   async check(root, found) {
     // Rows with checksums need no list of the damaged ones.
-    const hasChecksums = layoutOf({ dataDir: "data" }).format === CURRENT_LAYOUT.format;
+    const hasChecksums = Number.parseInt(layoutOf({ dataDir: "data" }).format, 10) >= 4;
     expect(filesEndingWith("data", "damaged-rows.json")).toHaveLength(hasChecksums ? 0 : 1);
     const member = await startBuiltMember(root, HERE);
     expect(await finding(member)).toEqual(found);
@@ -50,7 +50,8 @@ async function saveFinding(root: string, suffix: string, value: string): Promise
   await first.client.put("key", value);
   await first.stop();
   const member = await startBuiltMember(root, HERE);
-  const text = value.slice(0, 11);
+  const isPointer = suffix === ".ldb" && layoutOf(member).format === CURRENT_LAYOUT.format;
+  const text = isPointer ? pointerBytes(2) : value.slice(0, 11);
   const { file } = await waitUntil("the value is in its file", () => findText(member.dataDir, suffix, text));
   const intact = readFileSync(file);
   flipBit(member.dataDir, suffix, text);

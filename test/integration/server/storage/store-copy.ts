@@ -18,6 +18,7 @@ be refused, or have the member's hash at a revision that is at most a second old
 )
   .option("--keys <n>", "keys of 1 KiB that the store has at first", parseNumber, 100_000)
   .option("--copies <n>", "copies at each rate", parseNumber, 20)
+  .option("--value-bytes <n>", "size of the values that are written meanwhile", parseNumber, 1024)
   .parse()
   .opts();
 
@@ -53,7 +54,7 @@ await verdicts.conclude(async () => {
 });
 
 async function copyUnderLoad({ client, dataDir, folder }: ClusterMember, perSecond: number): Promise<readonly Copy[]> {
-  const load = new WriteLoad({ endpoints: () => [client], perSecond, prefix: "load", valueBytes: 1024 });
+  const load = new WriteLoad({ endpoints: () => [client], perSecond, prefix: "load", valueBytes: values.valueBytes });
   load.start();
   const copies: Copy[] = [];
   while (copies.length < values.copies) {

@@ -35,14 +35,6 @@ export const PIECE_MUTANTS: readonly Mutant[] = [
     tests: "test/unit/server/state/apply/determinism.test.ts",
   },
   {
-    name: "pieces-in-one-group",
-    rule: "The records that replace discarded pieces are divided into groups.",
-    file: "server/storage/checksums/checked-batch.ts",
-    find: "operation.endsRecords === true",
-    replace: "false",
-    tests: "test/unit/server/storage/backend/discard-unfinished-revision.test.ts",
-  },
-  {
     name: "range-sees-later-changes",
     rule: "A range in a transaction sees only the changes before it.",
     file: "server/state/mvcc/partial-revision.ts",

@@ -63,7 +63,7 @@ test.each([
 test("members of another image prove nothing for a restore in place", async () => {
   await createCluster(CURRENT);
   await simulation.settle({ paused: true, image: OLD });
-  expect(formats()).toEqual([4, 4, 4]);
+  expect(formats()).toEqual([5, 5, 5]);
   expect(await restore(IN_PLACE)).toMatchObject({
     phase: "Failed",
     message: expect.stringContaining("no member has run"),
@@ -89,7 +89,7 @@ test("a recovery keeps its survivor running until the image can open the result"
   expect(uids("pods")).toContain(survivor);
   simulation.objects.patch("clusters", "x", { spec: { image: { repository: null } } });
   await simulation.runUntil("the cluster is healthy", () => isClusterHealthy(simulation));
-  expect(formats()).toEqual([4, 4, 4]);
+  expect(formats()).toEqual([5, 5, 5]);
 });
 
 test("a rehearsal does not call a backup restorable if the restore would be refused", async () => {
@@ -110,7 +110,7 @@ test("going back to an older image stops at the first member, names the cause an
   await simulation.settle({ image: OLD });
   await simulation.advanceDays(1);
   expect([simulation.cluster().status?.readyReplicas, uids("claims")]).toEqual([2, claims]);
-  expect(condition("Degraded")?.message).toContain("has format 4, written by a newer release");
+  expect(condition("Degraded")?.message).toContain("has format 5, written by a newer release");
   await simulation.settle({ image: CURRENT });
   expect([isClusterHealthy(simulation), uids("claims")]).toEqual([true, claims]);
 });

@@ -44,7 +44,7 @@ export const CRASHING_IMAGE = "crashing";
 /** An image whose name contains this string writes format 2, and exits on a volume that a current image has used. */
 export const IMAGE_WITH_OLD_FORMAT = "oldformat";
 const NEWER_FORMAT_LINE = JSON.stringify({
-  msg: "data directory /var/lib/kvorum has format 4, written by a newer release",
+  msg: "data directory /var/lib/kvorum has format 5, written by a newer release",
 });
 
 /**
@@ -275,7 +275,7 @@ export class SimulatedEnvironment {
     const hasPolicyMount = mountsPolicy({ spec: { containers } });
     const file = hasPolicyMount ? this.#policyFile(cluster) : undefined;
     if (hasPolicyMount && file === undefined) return undefined;
-    const dataFormat = containers[0]?.image.includes(IMAGE_WITH_OLD_FORMAT) ? 2 : 4;
+    const dataFormat = containers[0]?.image.includes(IMAGE_WITH_OLD_FORMAT) ? 2 : 5;
     if ((disk.dataFormat ?? 0) > dataFormat) return this.#crash(pod, NEWER_FORMAT_LINE);
     disk.dataFormat = dataFormat;
     const release = podEtcdRelease({ spec: { containers } });

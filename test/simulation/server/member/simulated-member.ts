@@ -15,27 +15,14 @@ import type { DurabilityChecker } from "./durability-checker.ts";
 import { processDisk } from "./process-disk.ts";
 import type { SimulatedNetwork } from "./simulated-network.ts";
 import { SimulatedProcess, type ClockSkew } from "./simulated-process.ts";
-import type { ValueFileLimits } from "#/server/storage/value-files/value-file-options.ts";
-import { openValueFileStore } from "#/server/storage/value-files/value-file-store.ts";
 import { diskRangeReader } from "#/test/support/storage/disk-range-reader.ts";
 import { SimulatedStores } from "./simulated-stores.ts";
 import type { VirtualTime } from "./virtual-time.ts";
-import { withChecksums } from "./simulated-checksums.ts";
+import { openSimulatedStore } from "./open-simulated-store.ts";
 import { hasStandbyMarker } from "#/server/member/data-dir/safeguards/standby-marker.ts";
 
 export const TICK_MS = 100;
 export const ELECTION_TICKS = 10;
-
-/** These sizes make the workload's short values fill, collect and delete many value files in every run. */
-const VALUE_FILE_LIMITS: ValueFileLimits = {
-  minValueBytes: 100,
-  minFileBytes: 1000,
-  maxFileBytes: 4000,
-  minGarbageBytes: 0,
-  chunkBytes: 500,
-  minFreeBytes: 0,
-  cachedPointers: 16,
-};
 
 /** Deliberate bugs that a correct member never has. A checker must detect each of them. */
 export interface PlantedFaults {
@@ -76,8 +63,8 @@ export class SimulatedMember {
   readonly #initialCluster: () => readonly InitialMember[];
   readonly #clusterState: "new" | "existing";
   readonly #skew: ClockSkew;
-  /** Most members have checksums from the beginning. The others migrate their stores after a restart. */
-  readonly #firstStartWithChecksums: number;
+  /** Most members have the current format from the beginning. The others migrate their stores after a restart. */
+  readonly #firstUpgradedStart: number;
   #stores = new SimulatedStores();
   #disk = new SimulatedDisk();
   #process: SimulatedProcess | undefined;
@@ -105,7 +92,7 @@ export class SimulatedMember {
     this.#clusterState = options.clusterState;
     const { random } = options.world;
     this.#skew = { rate: 0.97 + random.below(60) / 1000, unixOffsetMs: random.below(120_000) - 60_000 };
-    this.#firstStartWithChecksums = [1, 1, 2, 3][random.below(4)] ?? 1;
+    this.#firstUpgradedStart = [1, 1, 2, 3][random.below(4)] ?? 1;
   }
 
   /** The node, if it has started and its process is alive. */
@@ -215,21 +202,16 @@ export class SimulatedMember {
       walSegmentBytes: this.#world.circumstances.walSegmentBytes,
       lock: (path) => disk.lock(path),
       freeBytes: (folder) => Promise.resolve(this.#world.freeBytes?.(folder) ?? Infinity),
-      openStore: async (path) =>
-        openValueFileStore(
-          await withChecksums(
-            await this.#stores.open(disk, process, path, { doesSyncLie: planted.doesStoreSyncLie ?? false }),
-            { folder: path, clock: process, isOldRelease: this.starts < this.#firstStartWithChecksums, onFailure },
-          ),
-          {
-            folder: path,
-            disk: processDisk(this.#disk, process, { doesSyncLie: planted.doesValueSyncLie ?? false }),
-            rangeReader: diskRangeReader(disk),
-            freeBytes: () => Promise.resolve(Infinity),
-            limits: VALUE_FILE_LIMITS,
-            onFailure,
-          },
-        ),
+      openStore: (path) =>
+        openSimulatedStore(path, {
+          openRows: (folder) =>
+            this.#stores.open(disk, process, folder, { doesSyncLie: planted.doesStoreSyncLie ?? false }),
+          disk: processDisk(this.#disk, process, { doesSyncLie: planted.doesValueSyncLie ?? false }),
+          rangeReader: diskRangeReader(disk),
+          clock: process,
+          isOldRelease: this.starts < this.#firstUpgradedStart,
+          onFailure,
+        }),
       clock: process,
       logger: this.#logger(process),
       createPeerCalls: () => network.calls(process, peerUrls),

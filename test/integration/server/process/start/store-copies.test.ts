@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, rmSync, truncateSync } from "node:fs";
+import { existsSync, rmSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { repositoryRoot } from "#/tools/repository-root.ts";
@@ -69,4 +69,21 @@ test("a torn copy is refused, and leaves no data directory", async () => {
     expect([status, existsSync(join(folder, "data"))], suffix).toEqual([1, false]);
     expect(stderr).toContain("is an incomplete or damaged copy of a store");
   }
+});
+
+test("a copy whose value file is older than its log restores the state of that file", async () => {
+  const member = await startBuiltMember(repositoryRoot, tempFolder());
+  const flushedHash = async (key) =>
+    member.client.put(key, "value").then(async () => (await member.client.hashKv(0n)).hash);
+  const hash = await flushedHash("first");
+  const [file] = filesEndingWith(member.dataDir, ".val");
+  const { size } = statSync(file);
+  for (const key of ["second", "third"]) await flushedHash(key);
+  await member.stop();
+  truncateSync(file, size + 1);
+  expect(restore(join(member.dataDir, "member/snap/db"), "--skip-hash-check").status).toBe(1);
+  truncateSync(file, size);
+  const { folder, status, stderr } = restore(join(member.dataDir, "member/snap/db"), "--skip-hash-check");
+  expect(status, stderr).toBe(0);
+  expect(await (await startBuiltMember(repositoryRoot, folder)).client.hashKv(0n)).toMatchObject({ hash });
 });

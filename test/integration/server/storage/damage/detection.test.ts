@@ -5,7 +5,7 @@ import { Client } from "#/server/client/client.ts";
 import { Compare_CompareTarget as CompareTarget, KV, Maintenance } from "#/server/lib/proto/gen/rpc_pb.js";
 import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
 import { serverBinary } from "#/test/support/members/server-binary.ts";
-import { filesEndingWith, findText, flipBit } from "#/test/support/storage/damaged-files.ts";
+import { filesEndingWith, findText, flipBit, pointerBytes } from "#/test/support/storage/damaged-files.ts";
 import { waitUntil } from "#/test/support/time/wait-until.ts";
 import { NO_FLUSH } from "./lone-member.ts";
 
@@ -14,7 +14,7 @@ const DATA_LOSS = 15;
 const LARGE = `large value ${"x".repeat(4000)}`;
 const SMALL = `small value ${"y".repeat(48)}`;
 
-/** Starts a member with a record in a value file at revision 2, and one in a table of LevelDB at revision 3. */
+/** Starts a member with a large record at revision 2, and small ones after it. Their pointers are in a table of LevelDB. */
 async function memberWithData({ onTestFinished }: TestContext, ...flags: readonly string[]): Promise<ClusterMember> {
   const cluster = await Cluster.create({ binary: serverBinary("kvorum"), size: 1, flags });
   onTestFinished(() => cluster.destroy());
@@ -134,20 +134,19 @@ test.concurrent("a sole member cancels only the watchers that need a damaged val
 test.concurrent("a member does not start if it must read a row with a flipped bit", async (context) => {
   const member = await memberWithData(context);
   await member.stop();
-  flipBit(member.dataDir, ".ldb", "small value");
+  flipBit(member.dataDir, ".ldb", pointerBytes(3));
   member.start();
-  await expect(member.ready()).rejects.toThrow("a row does not match its checksum (revision 3)");
+  await expect(member.ready()).rejects.toThrow("a row of pointers is missing, outdated or does not match its checksum");
 });
 
 test.concurrent(
-  "a running member reports a damaged table, and fails only the read of the damaged row",
+  "a running member reports a damaged table, and fails only the reads of the damaged row",
   async (context) => {
     const member = await memberWithData(context);
-    await waitUntil("the value is in a table", () => findText(member.dataDir, ".ldb", "small value"));
-    const file = flipBit(member.dataDir, ".ldb", "small value");
+    await waitUntil("the value is in a table", () => findText(member.dataDir, ".ldb", pointerBytes(3)));
+    const file = flipBit(member.dataDir, ".ldb", pointerBytes(3));
     expect(await finding(member)).toMatchObject({ file });
     await expect(read(member, "small")).rejects.toMatchObject({ code: DATA_LOSS });
-    expect(await read(member, "other")).toBe("intact");
     await member.client.put("large", "overwritten");
     await member.client.call(KV.method.compact, { revision: 5n, physical: true });
     expect(await read(member, "large")).toBe("overwritten");

@@ -17,7 +17,7 @@ import { repositoryRoot } from "#/tools/repository-root.ts";
 import { Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
 import { serverBinary } from "#/test/support/members/server-binary.ts";
 import { filesEndingWith } from "#/test/support/storage/damaged-files.ts";
-import { VALUE_FILES_PREFIX } from "#/server/storage/backend/buckets.ts";
+import { DIRECTORY_PREFIX, VALUE_FILES_PREFIX } from "#/server/storage/backend/buckets.ts";
 import { forEachRow } from "#/server/storage/backend/read-ahead.ts";
 import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
 import { toOlderFormat } from "#/test/support/storage/older-format.ts";
@@ -123,7 +123,7 @@ export class LoneMember {
     const [from, to] = [await openDiskStore(path), await openLeveldownStore(`${path}.rows`)];
     const operations: StoreOperation[] = [];
     await forEachRow(from, { from: Uint8Array.of(0), to: undefined }, ([key, value]) => {
-      if (key[0] !== VALUE_FILES_PREFIX) operations.push({ key, value });
+      if (key[0] !== VALUE_FILES_PREFIX && key[0] !== DIRECTORY_PREFIX) operations.push({ key, value });
     });
     await to.write(operations, { sync: true });
     await Promise.all([from.close(), to.close()]);

@@ -81,12 +81,15 @@ test.concurrent("a snapshot has the large values that the member has never read"
 
 test.concurrent("a member whose store fails after the loss saves the last state of that store", async (context) => {
   const member = await loneMember(context);
-  await (await member.start(NO_FLUSH)).put({ stored: "1" });
+  await member.start(NO_FLUSH);
+  // These fill the first value file.
+  const stored = "1".repeat(900_000);
+  for (let count = 0; count < 5; count++) await member.put({ stored });
   await member.server.client.call(Maintenance.method.hash, {});
-  await member.put({ needsValueFile: LARGE });
+  await member.put({ needsNewFile: "1" });
   remove(member.server.dataDir);
   await restartFromSnapshot(member);
-  expect(await member.readAll()).toEqual({ stored: "1" });
+  expect(await member.readAll()).toEqual({ stored });
 });
 
 test.concurrent("a member leaves the directory that has replaced its own alone, also at its stop", async (context) => {

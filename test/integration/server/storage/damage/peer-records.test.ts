@@ -30,7 +30,7 @@ test.concurrent.for([
   await outrun(leader);
   absent.start();
   await absent.logged("applied snapshot", 60_000);
-  await context.expect.poll(() => values(absent)).toEqual([0, 1, 2].map((number) => valueOf(number, isInTable)));
+  await context.expect.poll(() => values(absent)).toEqual([0, 1, 2].map((number) => valueOf(number)));
   // A hash reads only the member's own store.
   await expect(absent.client.hashKv(0n)).resolves.toHaveProperty("hash");
 });

@@ -35,9 +35,9 @@ afterAll(() => original.cluster.destroy());
 test("a changed balance is never read, saved or made permanent", async ({ onTestFinished }) => {
   const member = await copyOfOriginal();
   onTestFinished(() => member.cluster.destroy());
-  flipBit(member.server.dataDir, ".ldb", "balance=1");
+  flipBit(member.server.dataDir, ".val", "balance=1");
   const answers = await exercise(member);
-  for (const name of ["read", "snapshot", "hash", "read after a defragmentation", "snapshot after a defragmentation"])
+  for (const name of ["read", "snapshot", "read after a defragmentation", "snapshot after a defragmentation"])
     expect(answers[name] === FAILED, name).toBe(true);
 });
 
@@ -91,7 +91,7 @@ async function copyOfOriginal() {
 }
 
 function changeRandomByte(random, dataDir) {
-  const files = filesEndingWith(dataDir, [".ldb", ".ldb", ".ldb", ".ldb", ".val"][random.below(5)]);
+  const files = filesEndingWith(dataDir, [".ldb", ".ldb", ".val"][random.below(3)]);
   const file = files[random.below(files.length)];
   const contents = readFileSync(file);
   // A table ends with the rows of the small buckets, its filter and its index.

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync, rmSync, truncateSync } from "node:fs";
-import { basename, join } from "node:path";
+import { readFileSync, renameSync, rmSync, truncateSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { must } from "#/server/lib/base/assert.ts";
 import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
@@ -11,6 +11,8 @@ import { base64, LoneMember, NO_FLUSH } from "./lone-member.ts";
 const RUNS = HAS_LONG_CASES ? 30 : 10;
 /** A run first picks one of these kinds of file. One of the tables holds the saved index. */
 const FILE_KINDS = [/\.val$/, /\.ldb$/, /\.ldb$/, /\.log$/, /(MANIFEST-\d+|CURRENT)$/, /\.wal$/];
+
+const PAGE_BYTES = 4096;
 
 type Values = Readonly<Record<string, string>>;
 
@@ -117,7 +119,7 @@ async function makeOriginal(
   return { description: JSON.stringify(shape), member, states };
 }
 
-/** Deletes a key, puts it, or puts it if another key has its value. Values are small or go to a value file. */
+/** Deletes a key, puts it, or puts it if another key has its value. */
 async function writeRandomKey(random: Random, member: LoneMember, values: Record<string, string>): Promise<void> {
   const [key, other] = [`key-${random.below(60)}`, `key-${random.below(60)}`];
   const value = `${random.below(1e9)}`.padEnd(pick(random, [60, 1200, 1200, 4000]), "-");
@@ -134,17 +136,20 @@ async function writeRandomKey(random: Random, member: LoneMember, values: Record
 
 function damageRandomFile(random: Random, dataDir: string): { readonly file: string; readonly how: string } {
   const kind = pick(random, FILE_KINDS);
-  const file = pick(
-    random,
-    filesEndingWith(join(dataDir, "member"), "").filter((path) => kind.test(path) && !path.includes("/lock/")),
+  const files = filesEndingWith(join(dataDir, "member"), "").filter(
+    (path) => kind.test(path) && !path.includes("/lock/"),
   );
+  const file = pick(random, files);
   const bytes = readFileSync(file).subarray(0, 4 * 1024 * 1024);
   // Most of a WAL segment is unused.
   const offset = random.below(Math.max(1, bytes.findLastIndex((byte) => byte !== 0) + 1));
   const length = Math.min(512, bytes.length - offset);
-  const how = pick(random, ["flip", "flip", "zero", "scramble", "truncate", "delete"]);
+  const page = offset - (offset % PAGE_BYTES);
+  const how = pick(random, ["flip", "flip", "zero", "zero a page", "scramble", "truncate", "delete", "swap"]);
   if (how === "flip") overwrite(file, offset, Uint8Array.of((bytes[offset] ?? 0) ^ (1 << random.below(8))));
   else if (how === "zero") overwrite(file, offset, new Uint8Array(length));
+  else if (how === "zero a page") overwrite(file, page, new Uint8Array(Math.min(PAGE_BYTES, bytes.length - page)));
+  else if (how === "swap") swapWithSibling(random, file, files);
   else if (how === "scramble")
     overwrite(
       file,
@@ -154,6 +159,16 @@ function damageRandomFile(random: Random, dataDir: string): { readonly file: str
   else if (how === "truncate") truncateSync(file, offset);
   else rmSync(file);
   return { file, how: `${how} at ${offset} of ${bytes.length} in` };
+}
+
+/** Exchanges a file with another of its kind, or with any other in its folder. */
+function swapWithSibling(random: Random, file: string, sameKind: readonly string[]): void {
+  const siblings = (files: readonly string[]) =>
+    files.filter((path) => path !== file && dirname(path) === dirname(file));
+  const other = pick(random, siblings(siblings(sameKind).length > 0 ? sameKind : filesEndingWith(dirname(file), "")));
+  renameSync(file, `${file}.swapped`);
+  renameSync(other, file);
+  renameSync(`${file}.swapped`, other);
 }
 
 function pick<T>(random: Random, choices: readonly T[]): T {

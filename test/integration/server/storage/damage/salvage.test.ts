@@ -1,8 +1,8 @@
-import { existsSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
 import { must } from "#/server/lib/base/assert.ts";
-import { filesEndingWith, findText, flipBit, overwrite } from "#/test/support/storage/damaged-files.ts";
+import { filesEndingWith, findText, flipBit, overwrite, pointerBytes } from "#/test/support/storage/damaged-files.ts";
 import { rewriteTables } from "#/test/support/storage/rewrite-tables.ts";
 import { base64, LoneMember, NO_FLUSH } from "./lone-member.ts";
 
@@ -25,9 +25,9 @@ async function salvage(member: LoneMember): Promise<{ dropped: readonly string[]
   return { dropped, values: await (await member.start()).readAll() };
 }
 
-function destroyText(member: LoneMember, suffix: string, text: string, bytes: number): void {
+function destroyText(member: LoneMember, suffix: string, text: string | Uint8Array, bytes: number, shift = 0): void {
   const { file, offset } = must(findText(join(member.server.dataDir, "member"), suffix, text));
-  overwrite(file, offset, Buffer.alloc(bytes, 0x55));
+  overwrite(file, offset + shift, Buffer.alloc(bytes, 0x55));
 }
 
 test.concurrent("a damaged old value costs no key, and clients must list again", async (context) => {
@@ -45,10 +45,11 @@ test.concurrent("a damaged old value costs no key, and clients must list again",
 
 test.concurrent.for([
   ["its value", "new."],
-  ["its key, which then names another key", "key-2"],
+  ["its key, which then names another key", "key-2\x10\x02\x18\x04"],
 ])("an older value does not replace a current one with a flipped bit in %s", async ([, text], context) => {
   const member = await memberWith(context, { "key-2": "old", "key-3": "other" }, { "key-2": large("new") });
-  flipBit(member.server.dataDir, ".val", text);
+  const { file, offset } = must(findText(member.server.dataDir, ".val", text));
+  overwrite(file, offset + 4, Uint8Array.of(readFileSync(file)[offset + 4] ^ 1));
   expect(await salvage(member)).toEqual({
     dropped: ['dropped "key-2" at revision 4: its current value cannot be read'],
     values: { "key-3": "other" },
@@ -96,10 +97,10 @@ test.concurrent.for([
     ],
     { c: "1" },
   ],
-] as const)("a deleted value file is salvaged with %s", async ([, prepare, dropped, values], context) => {
+] as const)("a destroyed record is salvaged with %s", async ([, prepare, dropped, values], context) => {
   const member = await memberWith(context, ...HISTORY);
   await prepare(member);
-  rmSync(must(filesEndingWith(member.server.dataDir, ".val")[0]));
+  destroyText(member, ".val", "new.", 4000, -11);
   expect(await salvage(member)).toEqual({ dropped, values });
 });
 
@@ -109,7 +110,7 @@ test.concurrent("a restored member is not rebuilt from its WAL, even with re-cre
   for (const marker of filesEndingWith(member.server.dataDir, "kvorum.json")) rmSync(marker);
   await (await member.start()).put({ later: large("1") });
   await member.server.stop();
-  rmSync(must(filesEndingWith(member.server.dataDir, ".val")[0]));
+  destroyText(member, ".val", "later", 100, -2);
   expect((await salvage(member)).dropped).toContain(
     'dropped "restored" at revision 2: a lost write may have replaced this value',
   );
@@ -131,19 +132,25 @@ test.concurrent("a salvage refuses a separate WAL that another member has taken 
   expect((await member.restore("--salvage")).stderr).toContain("belongs to another data directory");
 });
 
-test.concurrent("a flipped bit in a table is corrected, but wider damage to the users is refused", async (context) => {
-  const member = await memberWith(context, { k: "small value" });
-  await (await member.start()).call("auth/user/add", { name: "alice", options: { no_password: true } });
-  expect((await member.restore("--salvage")).stderr).toContain("is in use by a running member");
-  await member.server.stop();
-  await member.forgetWal();
-  flipBit(member.server.dataDir, ".ldb", "small value");
-  expect(await salvage(member)).toEqual({ dropped: [], values: { k: "small value" } });
-  expect(await member.call("auth/user/list", {})).toMatchObject({ users: ["alice"] });
-  await member.server.stop();
-  destroyText(member, ".ldb", "alice", 5);
-  expect((await member.restore("--salvage")).stderr).toMatch(/nothing can be salvaged: .* users, roles or the switch/);
-});
+test.concurrent(
+  "flipped bits in a table and in a small record are corrected, but wider damage to the users is refused",
+  async (context) => {
+    const member = await memberWith(context, { k: "small value" });
+    await (await member.start()).call("auth/user/add", { name: "alice", options: { no_password: true } });
+    expect((await member.restore("--salvage")).stderr).toContain("is in use by a running member");
+    await member.server.stop();
+    await member.forgetWal();
+    flipBit(member.server.dataDir, ".ldb", pointerBytes(2));
+    flipBit(member.server.dataDir, ".val", "small value");
+    expect(await salvage(member)).toEqual({ dropped: [], values: { k: "small value" } });
+    expect(await member.call("auth/user/list", {})).toMatchObject({ users: ["alice"] });
+    await member.server.stop();
+    destroyText(member, ".ldb", "alice", 5);
+    expect((await member.restore("--salvage")).stderr).toMatch(
+      /nothing can be salvaged: .* users, roles or the switch/,
+    );
+  },
+);
 
 test.concurrent("a large value in a table is dropped alone after a flipped bit", async (context) => {
   const member = await memberWith(context, { k: "old", other: "1" }, { k: "new".padEnd(100_000, "."), last: "1" });
@@ -157,28 +164,26 @@ test.concurrent("a large value in a table is dropped alone after a flipped bit",
 });
 
 test.concurrent("a destroyed block of a table costs only its keys if the index is saved", async (context) => {
-  const values = Object.fromEntries(Array.from({ length: 60 }, (_, n) => [`k${n}`, `value ${n} `.padEnd(1500, ".")]));
+  const values = Object.fromEntries(Array.from({ length: 600 }, (_, n) => [`k${n}`, `value ${n}`]));
   const member = await memberWith(context, values);
   await member.forgetWal();
   await member.saveIndex();
-  destroyText(member, ".ldb", "value 30 ", 512);
+  destroyText(member, ".ldb", pointerBytes(302), 512);
   const salvaged = await salvage(member);
   const missing = Object.keys(values).filter((key) => !(key in salvaged.values));
   expect(values).toMatchObject(salvaged.values);
-  expect(missing).toContain("k30");
-  expect(missing.length).toBeLessThan(14);
+  expect(missing).toContain("k300");
+  expect(missing.length).toBeLessThanOrEqual(128);
   expect(new Set(salvaged.dropped.map((line) => /"(.*)"/.exec(line)?.[1]))).toEqual(new Set(missing));
 });
 
 test.concurrent.for([
-  ["a flipped bit", (member: LoneMember) => void flipBit(member.server.dataDir, ".ldb", "value 100 "), 0],
-  ["wider damage", (member: LoneMember) => destroyText(member, ".ldb", "value 100 ", 64), 14],
+  ["a flipped bit", (member: LoneMember) => void flipBit(member.server.dataDir, ".ldb", pointerBytes(302)), 0],
+  ["wider damage", (member: LoneMember) => destroyText(member, ".ldb", pointerBytes(302), 64), 128],
 ] as const)(
   "a member with %s in a table restarts, and LevelDB's rewrite of the table costs the salvage no key",
   async ([, damage, maxLost], context) => {
-    const values = Object.fromEntries(
-      Array.from({ length: 200 }, (_, n) => [`k${n}`, `value ${n} `.padEnd(1500, ".")]),
-    );
+    const values = Object.fromEntries(Array.from({ length: 600 }, (_, n) => [`k${n}`, `value ${n}`]));
     const member = await memberWith(context, values);
     await member.forgetWal();
     await member.start();
@@ -186,16 +191,16 @@ test.concurrent.for([
     await member.server.logged("found damaged data");
     await member.put({ later: "1" });
     await member.server.stop();
-    const table = must(findText(member.server.dataDir, ".ldb", "value 101 ")).file;
+    const table = must(findText(member.server.dataDir, ".ldb", pointerBytes(310))).file;
     await rewriteTables(dirname(table));
     expect(existsSync(table)).toBe(false);
     await member.start();
-    await expect(member.call("kv/range", { key: base64("k100") })).rejects.toThrow("data is damaged");
+    await expect(member.call("kv/range", { key: base64("k300") })).rejects.toThrow("data is damaged");
     expect(await member.call("kv/range", { key: base64("k50") })).toMatchObject({ count: "1" });
     await member.server.stop();
     const salvaged = await salvage(member);
     expect({ ...values, later: "1" }).toMatchObject(salvaged.values);
-    expect(201 - Object.keys(salvaged.values).length).toBe(salvaged.dropped.length);
+    expect(601 - Object.keys(salvaged.values).length).toBe(salvaged.dropped.length);
     expect(salvaged.dropped.length).toBeLessThanOrEqual(maxLost);
   },
 );
@@ -204,26 +209,14 @@ test.concurrent(
   "a flipped bit in a user's name prevents a salvage after LevelDB has rewritten the table, because the user may be deleted",
   async (context) => {
     const member = await (await memberWith(context)).start();
-    const values = Object.fromEntries(
-      Array.from({ length: 5000 }, (_, n) => [`k${n}`, `value ${n} `.padEnd(200, ".")]),
-    );
-    const puts = Object.entries(values).map(([key, value]) => ({
-      request_put: { key: base64(key), value: base64(value) },
-    }));
-    for (let from = 0; from < puts.length; from += 125)
-      await member.call("kv/txn", { success: puts.slice(from, from + 125) });
     await member.call("auth/user/add", { name: "alice", options: { no_password: true } });
     await member.server.stop();
     await member.forgetWal();
-    // A restart writes a second table. LevelDB merges the tables once some hundred lookups have searched both.
     await (await member.start()).put({ later: "1" });
-    await member.server.stop();
-    await member.start();
     const table = flipBit(member.server.dataDir, ".ldb", "alice");
-    await member.server.logged("found damaged data");
-    for (let n = 500; n < 5000 && existsSync(table); n++) await member.call("kv/range", { key: base64(`k${n}`) });
-    expect(existsSync(table)).toBe(false);
     await member.server.stop();
+    await rewriteTables(dirname(table));
+    expect(existsSync(table)).toBe(false);
     expect((await member.restore("--salvage")).stderr).toMatch(
       /nothing can be salvaged: .* users, roles or the switch/,
     );

@@ -96,6 +96,6 @@ test("a damaged store fails with VolumeUnreadable and an empty volume with Volum
 
 test("reports data from a newer release as foreign, not as damaged", async () => {
   const folder = copyVolume();
-  writeFileSync(join(folder, "member/format"), "5\n");
+  writeFileSync(join(folder, "member/format"), "6\n");
   expect(await backUp(folder)).toMatchObject({ error: { code: "Foreign" } });
 });

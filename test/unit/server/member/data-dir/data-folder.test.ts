@@ -28,7 +28,7 @@ describe("the data directory", () => {
     const folder = dataFolder("/data", undefined);
     await prepareDataFolder(disk, folder);
     const file = await disk.open("/data/member/format", "write");
-    await file.write([Buffer.from("5\n")], 0);
+    await file.write([Buffer.from("6\n")], 0);
     await expect(prepareDataFolder(disk, folder)).rejects.toThrow("written by a newer release");
   });
 
@@ -37,7 +37,7 @@ describe("the data directory", () => {
     await disk.makeFolder("/data/member/store-0000000000000000");
     await disk.open("/data/member/store-0000000000000000/000005.ldb", "create");
     await prepareDataFolder(disk, dataFolder("/data", undefined));
-    expect(await readSmallFile(disk, "/data/member/format")).toBe("4\n");
+    expect(await readSmallFile(disk, "/data/member/format")).toBe("5\n");
   });
 
   test("a directory that etcd wrote is rejected", async () => {

@@ -20,6 +20,10 @@ import { VirtualTime } from "#/test/simulation/server/member/virtual-time.ts";
 import { watchOrder } from "./watch-order.ts";
 import { DiskError, noSpaceError } from "#/server/lib/ports/disk-error.ts";
 import { toOlderFormat } from "#/test/support/storage/older-format.ts";
+import { openSimulatedStore } from "#/test/simulation/server/member/open-simulated-store.ts";
+import { diskRangeReader } from "#/test/support/storage/disk-range-reader.ts";
+import { encodeTombstone } from "#/server/state/mvcc/record-codec.ts";
+import { rowKey } from "#/server/storage/backend/revision.ts";
 
 const logger: Logger = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} };
 const unreachable = (): Promise<never> => Promise.reject(new Error("peer is unreachable"));
@@ -73,10 +77,8 @@ class TestHost {
   readonly #startOptions: StartOptions;
   #disk = new SimulatedDisk();
   calls = 0;
-  /** Whether the store that was opened last may add checksums. */
-  migrates: boolean | undefined;
+  isOldRelease = false;
   isDiskFull = false;
-  readonly warnings: string[] = [];
 
   constructor(startOptions: StartOptions) {
     this.#startOptions = startOptions;
@@ -86,8 +88,17 @@ class TestHost {
     return readSmallFile(this.#disk, "/data/member/format");
   }
 
-  toOlderFormat(format: number): Promise<void> {
+  toOlderFormat(format: number): Promise<string> {
     return toOlderFormat(this.#disk, dataFolder("/data", undefined), format);
+  }
+
+  /** Lists the stores, and any other folder with a store's name. */
+  async stores(): Promise<readonly string[]> {
+    const folders = ["/data/member", "/data/member/snap", "/data/member/snap/db"];
+    const lists = await Promise.all(
+      folders.map(async (path) => (await this.#disk.list(path)).map((name) => join(path, name))),
+    );
+    return lists.flat().filter((path) => path.includes("store-"));
   }
 
   hasLog(): Promise<boolean> {
@@ -131,14 +142,14 @@ class TestHost {
     const disk = processDisk(this.#disk, process, { doesSyncLie: false });
     const open = disk.open.bind(disk);
     disk.open = (path, mode) =>
-      this.isDiskFull && mode === "create"
+      this.isDiskFull && mode !== "read"
         ? Promise.reject(new DiskError("open", path, noSpaceError()))
         : open(path, mode);
     const { memberId: _, ...machine } = MACHINE_OPTIONS;
     const recovering = recover({
       disk,
       machine,
-      logger: { ...logger, warn: (message) => void this.warnings.push(message) },
+      logger,
       clock: process,
       random: this.#random,
       forcesNewCluster,
@@ -146,10 +157,15 @@ class TestHost {
       folder: dataFolder("/data", undefined),
       walSegmentBytes: 4096,
       lock: (path) => disk.lock(path),
-      openStore: (path, options) => {
-        this.migrates = options?.migrates;
-        return this.#stores.open(disk, process, path, { doesSyncLie: false });
-      },
+      openStore: (path) =>
+        openSimulatedStore(path, {
+          openRows: (folder) => this.#stores.open(disk, process, folder, { doesSyncLie: false }),
+          disk,
+          rangeReader: diskRangeReader(disk),
+          clock: process,
+          isOldRelease: this.isOldRelease,
+          onFailure: expect.unreachable,
+        }),
     });
     return Promise.race([recovering, process.death.catch(() => undefined)]);
   }
@@ -262,51 +278,53 @@ describe("recover", () => {
 });
 
 const STORE = "store-0000000000000000";
-const MARK = { key: bucketKey("meta", Buffer.from("mark")), value: Buffer.from("kept") };
+const RECORD = { key: rowKey({ main: 2, sub: 0, isTombstone: true }), value: encodeTombstone(Buffer.from("kept")) };
 
-async function hostOfFormat(format: number, row = MARK): Promise<TestHost> {
-  const host = new TestHost(NEW_CLUSTER);
+async function hostOfFormat(format: number, row = RECORD) {
+  const host = Object.assign(new TestHost(NEW_CLUSTER), { isOldRelease: true });
   await must(await host.recover()).replica.store.write([row], { sync: true });
-  await host.toOlderFormat(format);
-  host.migrates = undefined;
-  return host;
+  const oldStore = await host.toOlderFormat(format);
+  host.isOldRelease = false;
+  return { host, oldStore };
 }
 
 describe("a data directory of an older format", () => {
-  test.each([1, 2, 3])("goes from format %i to 4 and keeps its store, wherever the power fails", async (format) => {
-    const complete = await hostOfFormat(format);
+  test.each([1, 3, 4])("goes from format %i to 5 and keeps its store, wherever the power fails", async (format) => {
+    const { host: complete } = await hostOfFormat(format);
     await complete.recover();
     for (let crashAt = 1; crashAt <= complete.calls + 1; crashAt++) {
-      const host = await hostOfFormat(format);
+      const { host, oldStore } = await hostOfFormat(format);
       await host.recover(crashAt);
       host.cutPower();
-      expect(host.migrates ? ["4\n"] : [`${format}\n`, "4\n"]).toContain(await host.format());
+      // An older release opens the directory as long as it has that release's format.
+      const visible = (await host.stores()).filter((path) => !path.endsWith("store-migrating"));
+      if ((await host.format()) !== "5\n") expect([await host.format(), visible]).toEqual([`${format}\n`, [oldStore]]);
       const { isFirstStart, hasHadStandby, replica } = must(await host.recover());
-      expect([isFirstStart, hasHadStandby, await host.format(), host.migrates]).toEqual([
-        false,
-        format === 3,
-        "4\n",
-        true,
+      expect([isFirstStart, hasHadStandby, await host.format()]).toEqual([false, format === 3, "5\n"]);
+      expect([await host.stores(), replica.storeFolder]).toEqual([
+        [replica.storeFolder],
+        `/data/member/snap/db/${STORE}`,
       ]);
-      expect(replica.storeFolder).toBe(`/data/member/snap/db/${STORE}`);
-      expect(await replica.store.getMany([MARK.key])).toEqual([MARK.value]);
+      expect([replica.store.migrate, await replica.store.getMany([RECORD.key])]).toEqual([undefined, [RECORD.value]]);
     }
   });
 
   test("keeps its format if the start is refused", async () => {
-    const host = await hostOfFormat(1, { key: bucketKey("meta", META.storageVersion), value: Buffer.from("9.9.0") });
+    const { host, oldStore } = await hostOfFormat(1, {
+      key: bucketKey("meta", META.storageVersion),
+      value: Buffer.from("9.9.0"),
+    });
     await expect(host.recover()).rejects.toThrow("its store cannot be used");
-    expect([await host.format(), host.migrates]).toEqual(["1\n", false]);
+    expect([await host.format(), await host.stores()]).toEqual(["1\n", [oldStore]]);
   });
 
-  test("starts on a full disk as it is, and is migrated by the next start", async () => {
-    const host = await hostOfFormat(3);
+  test("stays as it is on a full disk, and is migrated by a start that has the space", async () => {
+    const { host, oldStore } = await hostOfFormat(4);
     host.isDiskFull = true;
-    const { replica, hasHadStandby } = must(await host.recover());
-    expect([replica.storeFolder, hasHadStandby, host.migrates]).toEqual([`/data/member/${STORE}`, true, false]);
-    expect(host.warnings).toEqual([expect.stringContaining("the next start tries again")]);
+    await expect(host.recover()).rejects.toThrow(/needs up to 65 MiB of free space: .* The data is unchanged/);
+    expect([await host.format(), await host.stores()]).toEqual(["4\n", [oldStore]]);
     host.isDiskFull = false;
     await host.recover();
-    expect([await host.format(), host.migrates]).toEqual(["4\n", true]);
+    expect(await host.format()).toBe("5\n");
   });
 });

@@ -4,11 +4,11 @@ import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
 import { combineCrc32c, crc32c } from "#/server/lib/base/crc32c.ts";
 import { seededRandom } from "#/server/lib/base/prng.ts";
 import { storedChecksum, withChecksum } from "#/server/storage/checksums/row-checksum.ts";
-import { readGroups } from "#/server/storage/checksums/row-groups.ts";
 import { DamageError } from "#/server/lib/ports/damage-error.ts";
 import { searchSize, TEST_SEED } from "#/test/support/harness/test-seed.ts";
 import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 import { EVERYTHING, openChecked, recordKey, rowsOf, Workload } from "./checked-store.ts";
+import { withOldChecksums } from "#/test/support/storage/older-format.ts";
 
 const RUNS = Array.from({ length: 150 }, (_, run) => TEST_SEED * 1000 + run);
 const SYNC = { sync: true };
@@ -23,30 +23,26 @@ async function expectSameRows(store, work) {
 
 async function filled(records) {
   const [stored, findings] = [new MemoryStore(), []];
-  const store = await openChecked(stored, true, findings);
+  const store = await openChecked(stored, findings);
   const operations = Array.from({ length: records }, (_, at) => ({ key: recordKey(at + 2), value: bytesOf(`v${at}`) }));
   await store.write(operations, SYNC);
   return { stored, store, findings };
 }
 
-test(`an intact store returns what was written, through restarts and a migration (seed ${TEST_SEED})`, async () => {
+test(`an intact store of any format returns what was written, through restarts (seed ${TEST_SEED})`, async () => {
   for (const seed of RUNS.slice(0, searchSize(RUNS.length))) {
     const random = seededRandom(seed);
     const [work, stored] = [new Workload(random), new MemoryStore()];
-    const oldBatches = work.pick([0, 3, 15]);
-    for (let count = 0; count < oldBatches; count++) await work.write(stored);
-    let store = await openChecked(stored, oldBatches === 0);
-    const migrate = () => (store.hasUncheckedRows ? store.migrateNextRows() : undefined);
+    const format = work.pick([undefined, "half-checked", "checked"]);
+    let store = await (format ? withOldChecksums(stored, format) : openChecked(stored));
     for (let count = 0; count < 25; count++) {
       const before = await rowsOf(work.model);
       const scan = store.scan(EVERYTHING);
       await work.write(store);
-      await Promise.all([migrate(), expectSameRows(store, work)]);
+      await expectSameRows(store, work);
       expect(await rowsOf({ scan: () => scan }), `seed ${seed}`).toEqual(before);
       if (random.below(5) === 0) store = await openChecked(stored);
     }
-    while (store.hasUncheckedRows) await migrate();
-    await expectSameRows(await openChecked(stored), work);
   }
 });
 
@@ -120,13 +116,13 @@ test.each([
 
 describe("a scan", () => {
   test("returns no record of a group that lacks one, and continues behind it after a rewind", async () => {
-    const { stored, store, findings } = await filled(15);
-    await stored.write([{ key: recordKey(11), value: undefined }], SYNC);
+    const { stored, store, findings } = await filled(3 * 512);
+    await stored.write([{ key: recordKey(2 + 2 * 512 - 1), value: undefined }], SYNC);
     const scan = store.scan(bucketRange("key"));
-    expect((await scan.next(Infinity)).map(([key]) => key)).toEqual([2, 3, 4, 5, 6].map((main) => recordKey(main)));
+    expect((await scan.next(Infinity)).at(-1)[0]).toEqual(recordKey(2 + 512 - 1));
     await expect(scan.next(Infinity)).rejects.toThrow("rows do not match their digest");
-    scan.rewind(recordKey(12));
-    expect(await scan.next(Infinity)).toHaveLength(5);
+    scan.rewind(recordKey(2 + 2 * 512));
+    expect(await scan.next(Infinity)).toHaveLength(512);
     expect(findings).toEqual([{ file: "/store", reason: expect.any(String) }]);
   });
 
@@ -139,53 +135,26 @@ describe("a scan", () => {
     expect(await rowsOf(store, { from: recordKey(5), to: undefined })).toHaveLength(2);
   });
 
-  test("of the records after known damage does not depend on the damaged group", async () => {
+  test("from after the last record does not depend on a damaged group", async () => {
     const { stored, store } = await filled(3);
     await stored.write([{ key: recordKey(3), value: undefined }], SYNC);
     await expect(store.getMany([recordKey(3)])).rejects.toThrow(DamageError);
-    const later = { from: recordKey(5), to: undefined };
-    expect(await rowsOf(store, later)).toEqual([]);
-    await store.write([{ key: recordKey(5), value: bytesOf("new") }], SYNC);
-    expect(await rowsOf(await openChecked(stored), later)).toHaveLength(1);
+    expect(await rowsOf(store, { from: recordKey(5), to: undefined })).toEqual([]);
   });
 });
 
-test("the deletion of a hidden record, and a write over a changed row, end their damage", async () => {
+test("a write over a changed row ends its damage", async () => {
   const { stored, store } = await filled(3);
   const user = bucketKey("authUsers", bytesOf("alice"));
   await store.write([{ key: user, value: bytesOf("old") }], SYNC);
   const [row] = await stored.getMany([user]);
-  await stored.write([{ key: recordKey(3) }, { key: user, value: row.with(0, 0) }], SYNC);
+  await stored.write([{ key: user, value: row.with(0, 0) }], SYNC);
   await expect(store.getMany([user])).rejects.toThrow(DamageError);
-  await store.write(
-    [
-      { key: recordKey(3), isStored: true },
-      { key: user, value: bytesOf("new") },
-    ],
-    SYNC,
-  );
-  expect(await rowsOf(store)).toHaveLength(3);
+  await store.write([{ key: user, value: bytesOf("new") }], SYNC);
+  expect(await rowsOf(store)).toHaveLength(4);
 });
 
-test("the number of groups follows the number of records", async () => {
-  const { stored, store } = await filled(500);
-  const countGroups = async () => (await readGroups(stored, "/store")).list.length;
-  expect(await countGroups()).toBe(13 + 100);
-  const deleted = Array.from({ length: 500 }, (_, at) => at + 2).filter((main) => main % 50 !== 0);
-  for (const main of deleted) await store.write([{ key: recordKey(main), isStored: true }], SYNC);
-  expect(await countGroups()).toBeLessThanOrEqual(13 + 3);
-});
-
-test("a migration changes nothing if the verification of its rows rejects", async () => {
-  const stored = new MemoryStore();
-  await stored.write([{ key: bucketKey("private", bytesOf("a")), value: bytesOf("wrong") }], SYNC);
-  const store = await openChecked(stored, false, [], () => Promise.reject(new Error("damaged")));
-  const before = await rowsOf(stored);
-  await expect(store.migrateNextRows()).rejects.toThrow("damaged");
-  expect(await rowsOf(stored)).toEqual(before);
-});
-
-test("HashKV can be combined from a record's checksum", () => {
+test("a row's checksum can be combined like that of its key and its value", () => {
   const [key, value] = [recordKey(7), bytesOf("record")];
   const combined = combineCrc32c(99, storedChecksum(withChecksum(key, value)) ^ key[0], key.length - 1 + value.length);
   expect(combined).toBe(crc32c(value, crc32c(key.subarray(1), 99)));

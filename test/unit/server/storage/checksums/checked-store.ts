@@ -7,7 +7,6 @@ import { readGroups } from "#/server/storage/checksums/row-groups.ts";
 import { MemoryStore } from "#/test/support/storage/memory-store.ts";
 
 export const EVERYTHING = { from: Uint8Array.of(0), to: undefined };
-export const LIMITS = { rows: 5, bytes: 200, stepRows: 4 };
 
 export const recordKey = (main, sub = 0) => rowKey({ main, sub, isTombstone: false });
 
@@ -17,19 +16,13 @@ export async function rowsOf(store, range = EVERYTHING) {
   return rows;
 }
 
-export async function openChecked(stored, isEmpty = true, findings = [], verifyUnchecked) {
-  const groups = (await readGroups(stored, "/store")) ?? (await writeFirstGroups(stored, isEmpty));
+export async function openChecked(stored, findings = []) {
+  const groups = (await readGroups(stored, "/store")) ?? (await writeFirstGroups(stored));
   const onDamage = (error) => findings.push(error.damage);
-  return new CheckedRows(stored, groups, {
-    folder: "/store",
-    limits: LIMITS,
-    nextIteration: async () => {},
-    onDamage,
-    verifyUnchecked,
-  });
+  return new CheckedRows(stored, groups, { folder: "/store", nextIteration: async () => {}, onDamage });
 }
 
-/** Random batches like a member's, and the rows that they add up to. */
+/** Random batches with a row for each record, as older formats have it, and the rows that they add up to. */
 export class Workload {
   model = new MemoryStore();
   /** Every key that has been written, and one that never is. */

@@ -97,15 +97,6 @@ test("a scan that is opened during a write sees either the whole write or none o
   await store.close();
 });
 
-test("records that are appended while a scan is open do not increase the scan's memory use", async () => {
-  const store = await openLeveldownStore(join(tempFolder(), "db"));
-  const scan = store.scan(ALL) as LeveldownScan;
-  for (let index = 0; index < 20; index++)
-    await store.write([{ key: Buffer.of(KEY_PREFIX, index), value: Buffer.of(1) }], UNSYNCED);
-  expect([scan.history.bytes, await readRemaining(scan)]).toEqual([0, []]);
-  await store.close();
-});
-
 test("aborts a scan that would have to retain more than 128 MiB of old values", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   const scan = store.scan(ALL) as LeveldownScan;

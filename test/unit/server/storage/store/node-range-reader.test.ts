@@ -13,11 +13,18 @@ function writeSample(): string {
   return path;
 }
 
-function rangesOf(path: string, count: number) {
-  return Array.from({ length: count }, (_, index) => ({ path, position: 97_000 - index * 900, length: 100 + index }));
+/** Returns ranges of the file 0, or of a descriptor. */
+function rangesOf(count: number, file = 0) {
+  return Array.from({ length: count }, (_, index) => [file, 97_000 - (index % 100) * 900, 100 + index]);
 }
 
-const contentOf = ({ position, length }) => CONTENT.slice(position, position + length);
+const contentOf = (ranges) =>
+  new Uint8Array(
+    Buffer.concat(
+      ranges.map(([, position, length]) => Buffer.concat([CONTENT.subarray(position, position + length)], length)),
+    ),
+  );
+const BEYOND_END = [0, 99_990, 50];
 
 function createReader(usesThread: boolean): NodeRangeReader {
   const reader = new NodeRangeReader({ usesThread });
@@ -25,59 +32,46 @@ function createReader(usesThread: boolean): NodeRangeReader {
   return reader;
 }
 
-test.each([1, 3, 100])("a batch of %i ranges is returned in order, and ends with its file", async (count) => {
-  const path = writeSample();
-  const ranges = [...rangesOf(path, count), { path, position: 99_990, length: 50 }];
-  expect(await createReader(false).read(ranges)).toEqual(ranges.map(contentOf));
+test.each([1, 3, 100])("a batch of %i ranges is returned in order, with zeros beyond its file", async (count) => {
+  const [path, ranges] = [writeSample(), [...rangesOf(count), BEYOND_END]];
+  expect(await createReader(false).read(ranges.flat(), () => path)).toEqual(contentOf(ranges));
 });
 
-test("the thread pool completes a batch that the read thread has left unfinished", async () => {
-  const path = writeSample();
+test("a large batch waits for the read thread, and the thread pool completes what that has left", async () => {
   const read = vi.spyOn(ReadThread.prototype, "read");
   onTestFinished(() => read.mockRestore());
-  const reader = createReader(true);
-  const ranges = [...rangesOf(path, 2), { path, position: 99_990, length: 50 }, ...rangesOf(path, 20)];
-  const counts: number[] = [];
-  read.mockImplementationOnce(async (batch) => {
-    counts.push(batch.length);
-    return batch.slice(0, 2).map(contentOf);
-  });
-  expect(await reader.read(ranges)).toEqual(ranges.map(contentOf));
-  expect(counts).toEqual([ranges.length]);
+  const [path, ranges] = [writeSample(), [...rangesOf(2), BEYOND_END, ...rangesOf(300)]];
+  expect(await createReader(true).read(ranges.flat(), () => path)).toEqual(contentOf(ranges));
+  expect(read.mock.settledResults[0].value[0]).toBe(2);
 });
 
-test("the read thread returns cached ranges up to the first short read, and starts again after a stop", async () => {
-  const path = writeSample();
-  const descriptor = openSync(path, "r");
+test("the read thread reads cached ranges up to the first short read, and starts again after a stop", async () => {
+  const descriptor = openSync(writeSample(), "r");
   const thread = new ReadThread();
   onTestFinished(() => thread.stop().then(() => closeSync(descriptor)));
-  const whole = rangesOf(path, 5);
-  const ranges = [...whole, { path, position: 99_990, length: 50 }, ...whole].map((range) => ({
-    ...range,
-    descriptor,
-  }));
+  const whole = rangesOf(5, descriptor);
+  const job = new Float64Array([...whole, BEYOND_END.with(0, descriptor), ...whole].flat());
   for (let start = 0; start < 2; start++) {
-    await expect.poll(() => thread.read(ranges), { timeout: 20_000 }).toEqual(whole.map(contentOf));
+    const [count, buffer] = await vi.waitUntil(() => thread.read(job), { timeout: 20_000 });
+    expect([count, new Uint8Array(buffer, 0, contentOf(whole).length)]).toEqual([5, contentOf(whole)]);
     await thread.stop();
   }
 });
 
 test("a file stays open until it is closed, and an error names it", async () => {
-  const path = writeSample();
-  const reader = createReader(false);
-  const ranges = rangesOf(path, 1);
-  await reader.read(ranges);
+  const [path, reader, ranges] = [writeSample(), createReader(false), rangesOf(1)];
+  const read = () => reader.read(ranges.flat(), () => path);
+  await read();
   rmSync(path);
-  expect(await reader.read(ranges)).toEqual(ranges.map(contentOf));
+  expect(await read()).toEqual(contentOf(ranges));
   await reader.closeFile(path);
-  await expect(reader.read(ranges)).rejects.toThrow(`open ${path}: ENOENT`);
+  await expect(read()).rejects.toThrow(`open ${path}: ENOENT`);
 });
 
 test("closing waits for the reads in progress, and refuses later ones", async () => {
-  const ranges = rangesOf(writeSample(), 100);
-  const reader = createReader(true);
-  const reading = reader.read(ranges);
+  const [path, reader, ranges] = [writeSample(), createReader(true), rangesOf(100)];
+  const reading = reader.read(ranges.flat(), () => path);
   await reader.close();
-  expect(await reading).toEqual(ranges.map(contentOf));
-  await expect(reader.read(ranges)).rejects.toThrow("the store is closed");
+  expect(await reading).toEqual(contentOf(ranges));
+  await expect(reader.read(ranges.flat(), () => path)).rejects.toThrow("the store is closed");
 });

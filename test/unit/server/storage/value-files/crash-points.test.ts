@@ -63,7 +63,7 @@ async function checkRecords(machine: StoreMachine, expected: Expected): Promise<
 
 async function checkNoSpaceIsLost(machine: StoreMachine, { before }: Expected): Promise<void> {
   await (await machine.open()).compact(RECORDS);
-  const lengths = before.map(lengthOf).filter((length) => length >= 100);
+  const lengths = before.map(lengthOf);
   expect(machine.valueBytes()).toBe(lengths.reduce((sum, length) => sum + length, 0));
 }
 

@@ -1,4 +1,4 @@
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
 import { crc32c } from "#/server/lib/base/crc32c.ts";
 import { DiskError } from "#/server/lib/ports/disk-error.ts";
@@ -15,6 +15,8 @@ import {
   settle,
   StoreMachine,
 } from "./store-machine.ts";
+import { ValueReader } from "#/server/storage/value-files/value-reader.ts";
+import { bucketKey } from "#/server/storage/backend/buckets.ts";
 
 const FIRST_FILE = `${FOLDER}/000001.val`;
 const FAILURE = new DiskError("use", FIRST_FILE, new Error("EIO"));
@@ -93,15 +95,19 @@ test("a salvage gets what is left of each record, with the checksum of those tha
   const key = recordKey(1);
   const read = (...rows) =>
     readSurvivingRecords(
-      diskRangeReader(machine.disk),
-      FOLDER,
+      new ValueReader({ folder: FOLDER, rangeReader: diskRangeReader(machine.disk) }),
       rows.map((row) => [key, row]),
     );
   expect(await read(record(1, 5), pointer(1, 0, first), pointer(1, 300, second), pointer(2, 0, 0))).toEqual([
     { key, value: record(1, 5) },
     { key, value: record(1) },
-    { key, value: record(2).with(0, 0), expectedCrc: second },
-    { key, value: new Uint8Array(), expectedCrc: 0 },
+    { key, value: record(2).with(0, 0), expectedCrc: second, damage: expect.objectContaining({ file: FIRST_FILE }) },
+    {
+      key,
+      value: new Uint8Array(300),
+      expectedCrc: 0,
+      damage: expect.objectContaining({ reason: "the value file is missing" }),
+    },
   ]);
   machine.beforeIo = () => Promise.reject(FAILURE);
   await expect(read(pointer(1, 0, first))).rejects.toBe(FAILURE);
@@ -139,24 +145,18 @@ test("a synced batch first syncs a file that has grown, and the folder of a new 
   machine.beforeIo = (operation) => void (/sync/i.test(operation) && syncs.push(operation));
   await store.write([{ key: recordKey(1), value: record(1) }], { sync: false });
   const results = [syncs.splice(0)];
-  for (const [revision, length] of [
-    [2, 10],
-    [3, 300],
-    [4, 10],
-  ]) {
-    await put(store, [revision], length);
+  for (const key of [recordKey(2), recordKey(3), bucketKey("lease", Uint8Array.of(1))]) {
+    await store.write([{ key, value: record(2) }], { sync: true });
     results.push(syncs.splice(0));
   }
   expect(results).toEqual([[], ["datasync", "syncFolder", "synced"], ["datasync", "synced"], ["synced"]]);
 });
 
-test("a start that cannot open a value file fails with that error, and closes its reader", async () => {
+test("a start that cannot open a value file fails with that error", async () => {
   const { machine, store } = await fullFile();
   await store.close();
   machine.beforeIo = (operation) => (operation === "open" ? Promise.reject(FAILURE) : undefined);
-  const close = vi.fn();
-  await expect(machine.open({ rangeReader: { close } })).rejects.toBe(FAILURE);
-  expect(close).toHaveBeenCalledOnce();
+  await expect(machine.open()).rejects.toBe(FAILURE);
 });
 
 test.each([

@@ -18,17 +18,15 @@ function applyChange(table, model, { kind, file, length, key }) {
   const records = model.get(file) ?? [];
   const live = records.filter(({ isLive }) => isLive);
   if (kind === "append" || kind === "waste") {
-    model.set(file, [...records, { length, isLive: kind === "append", key: kind === "append" ? key : Infinity }]);
+    model.set(file, [...records, { length, isLive: kind === "append" }]);
     table.grow(file, length);
     if (kind === "waste") return 0;
-    const reusedKey = Uint8Array.of(key);
-    table.addPointer(reusedKey, { file, length });
-    reusedKey.fill(0);
+    table.addLiveBytes(file, length);
     return length;
   }
   if (kind === "delete" && live.length > 0) {
     const record = Object.assign(live[key % live.length], { isLive: false });
-    table.removePointer({ file, length: record.length });
+    table.addLiveBytes(file, -record.length);
     return record.length;
   }
   if (kind !== "drop" || !model.delete(file)) return 0;
@@ -37,12 +35,10 @@ function applyChange(table, model, { kind, file, length, key }) {
 }
 
 function expectedFile([number, records]) {
-  const firstKey = Math.min(...records.map(({ key }) => key));
   return {
     number,
     sizeBytes: sum(records.map(({ length }) => length)),
     liveBytes: sum(records.map(({ length, isLive }) => (isLive ? length : 0))),
-    firstKey: firstKey === Infinity ? undefined : Uint8Array.of(firstKey),
   };
 }
 
@@ -59,11 +55,7 @@ test("the accounts equal the sums of the records, also after a restart", async (
     const [sizeBytes, liveBytes] = ["sizeBytes", "liveBytes"].map((field) => sum(files.map((file) => file[field])));
     for (const each of [table, await FileTable.load(rows)]) {
       expect(byNumber(each)).toEqual(files);
-      expect([each.sizeBytes, each.garbageBytes, each.isEmpty]).toEqual([
-        sizeBytes,
-        sizeBytes - liveBytes,
-        model.size === 0,
-      ]);
+      expect([each.sizeBytes, each.garbageBytes]).toEqual([sizeBytes, sizeBytes - liveBytes]);
       expect(each.takeChanges()).toEqual([]);
     }
   });

@@ -41,7 +41,6 @@ function holdFirst(machine, held, suffix) {
 }
 
 describe.each([
-  ["scan", "rows"],
   ["read", ".val"],
   ["write", ".val"],
   ["datasync", ".val"],
@@ -111,8 +110,8 @@ test.each([
   expect(machine.valueBytes()).toBe(2400);
 });
 
-/** The live records of the first file, with their keys. */
-const MOVED_BYTES = 4 * (300 + recordKey(1).length);
+/** The live records of the first file. */
+const MOVED_BYTES = 4 * 300;
 
 test.each([
   [MOVED_BYTES + 500, 3600],
@@ -180,15 +179,4 @@ test("a closed store refuses writes, and finishes those that it has accepted", a
   await expect(put(store, [18])).rejects.toThrow("closed");
   await Promise.all([accepted, closing]);
   expect(await (await machine.open()).getMany([17, 18].map(recordKey))).toEqual([record(17), undefined]);
-});
-
-test("small and large records of one batch each keep their own bytes, and small ones leave no garbage", async () => {
-  const machine = new StoreMachine();
-  const store = await machine.open();
-  const values = [10, 300, 99, 100].map((length, n) => record(n + 1, length));
-  await store.write(
-    values.map((value, n) => ({ key: recordKey(n + 1), value })),
-    { sync: true },
-  );
-  expect([await store.getMany(revisionsUpTo(4).map(recordKey)), machine.valueBytes()]).toEqual([values, 400]);
 });

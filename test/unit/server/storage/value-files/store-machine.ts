@@ -1,6 +1,6 @@
 import { bucketKey, bucketRange } from "#/server/storage/backend/buckets.ts";
 import { encodeRevision } from "#/server/storage/backend/revision.ts";
-import type { Store, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
+import type { RowStore, Store, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
 import type { Random } from "#/server/lib/base/prng.ts";
 import { DiskError, noSpaceError } from "#/server/lib/ports/disk-error.ts";
 import type { ValueFileLimits, ValueFileOptions } from "#/server/storage/value-files/value-file-options.ts";
@@ -12,13 +12,13 @@ import { SimulatedDisk } from "#/test/support/storage/simulated-disk.ts";
 export const FOLDER = "/store";
 export const RECORDS = bucketRange("key");
 export const LIMITS: ValueFileLimits = {
-  minValueBytes: 100,
+  rowPointers: 128,
   minFileBytes: 2000,
   maxFileBytes: 8000,
   minGarbageBytes: 0,
   chunkBytes: 1000,
   minFreeBytes: 0,
-  cachedPointers: 16,
+  cachedRows: 16,
 };
 
 /** A simulated disk with one store that has value files. */
@@ -28,12 +28,17 @@ export class StoreMachine {
   beforeIo: (operation: string, path: string) => Promise<void> | void = () => undefined;
   /** The size of the disk. Only the value files count against it. */
   capacityBytes = Infinity;
-  /** The number of scans that the row store has opened. */
-  rowScans = 0;
+  /** The row store that was opened last. */
+  rows!: RowStore;
   readonly failures: unknown[] = [];
   readonly #stores = new SimulatedStores();
 
   async open(options: Partial<ValueFileOptions> = {}): Promise<Store> {
+    const { rows, fileOptions } = await this.openRows();
+    return openValueFileStore(rows, { ...fileOptions, ...options });
+  }
+
+  async openRows(): Promise<{ readonly rows: RowStore; readonly fileOptions: ValueFileOptions }> {
     const { disk } = this;
     disk.hook = undefined;
     await disk.makeFolder(FOLDER);
@@ -43,20 +48,12 @@ export class StoreMachine {
     disk.hook = (operation, path) => (operation === "size" ? undefined : this.beforeIo(operation, path));
     const freeBytes = async (): Promise<number> => this.capacityBytes - this.valueBytes();
     rows.hasFreeSpace = async (bytes) => (await freeBytes()) >= bytes;
-    const scan = rows.scan.bind(rows);
-    rows.scan = (range) => {
-      this.rowScans++;
-      return scan(range);
+    this.rows = rows;
+    const onFailure = (error: unknown) => this.failures.push(error);
+    return {
+      rows,
+      fileOptions: { folder: FOLDER, disk, rangeReader: diskRangeReader(disk), freeBytes, limits: LIMITS, onFailure },
     };
-    return openValueFileStore(rows, {
-      folder: FOLDER,
-      disk,
-      rangeReader: diskRangeReader(disk),
-      freeBytes,
-      limits: LIMITS,
-      onFailure: (error) => this.failures.push(error),
-      ...options,
-    });
   }
 
   cutPower(random: Random): void {

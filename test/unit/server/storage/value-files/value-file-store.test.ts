@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
 import { bucketKey } from "#/server/storage/backend/buckets.ts";
 import { encodePointer, isPointerRow } from "#/server/storage/backend/value-pointer.ts";
-import { PointerCache } from "#/server/storage/value-files/pointer-cache.ts";
-import { lookUpRows } from "#/server/storage/value-files/row-lookup.ts";
 import {
   diskFullError,
   FOLDER,
@@ -42,11 +40,11 @@ async function fragmentedStore(options = {}) {
   return { machine, store, live: revisionsUpTo(100).filter((revision) => revision % 4 === 0) };
 }
 
-test("only large records of the key bucket go to value files", async () => {
+test("only records go to value files", async () => {
   const machine = new StoreMachine();
   const store = await machine.open();
   const lease = { key: bucketKey("lease", Uint8Array.of(1)), value: record(9, 500) };
-  await put(store, [1], 99);
+  await put(store, [1], 0);
   await put(store, [2], 100);
   await store.write([lease], { sync: true });
   expect(machine.valueFiles()).toEqual(new Map([[FIRST_FILE, 100]]));
@@ -54,7 +52,7 @@ test("only large records of the key bucket go to value files", async () => {
     lease.value,
     record(2, 100),
     undefined,
-    record(1, 99),
+    record(1, 0),
   ]);
 });
 
@@ -63,17 +61,6 @@ test("a value that looks like a pointer is returned as it was written", async ()
   const value = encodePointer({ file: 7, offset: 0, length: 5, crc: 1 });
   await store.write([{ key: recordKey(1), value }], { sync: true });
   expect(await store.getMany([recordKey(1)])).toEqual([value]);
-});
-
-test("a store that may not write value files still reads the existing ones", async () => {
-  const machine = new StoreMachine();
-  const first = await machine.open();
-  await put(first, [1]);
-  await first.close();
-  const store = await machine.open({ limits: { ...LIMITS, minValueBytes: Infinity } });
-  await put(store, [2]);
-  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([1, 2]));
-  expect(machine.valueBytes()).toBe(300);
 });
 
 test("a scan counts the records against its byte limit, and can be rewound", async () => {
@@ -95,40 +82,10 @@ test("adjacent records are fetched in one read, whatever the order of their keys
   expect(reads).toBe(1);
 });
 
-test("the pointer of a written or fetched record is cached until its row changes", async () => {
-  const machine = new StoreMachine();
-  const first = await machine.open();
-  await put(first, [1, 2]);
-  await first.close();
-  const store = await machine.open();
-  await put(store, [3]);
-  await store.getMany([1, 2].map(recordKey));
-  let lookups = 0;
-  machine.beforeIo = (operation) => void (lookups += Number(operation === "get"));
-  expect(await store.getMany([1, 2, 3].map(recordKey))).toEqual([record(1), record(2), record(3)]);
-  expect(lookups).toBe(0);
-  await remove(store, [1]);
-  await put(store, [2], 10);
-  await store.compact(RECORDS);
-  expect(await store.getMany([1, 2, 3].map(recordKey))).toEqual([undefined, record(2, 10), record(3)]);
-});
-
-test("a lookup does not cache a pointer that a batch has replaced in the meantime", async () => {
-  const cache = new PointerCache(16);
-  const [before, after] = [1, 2].map((file) => ({ file, offset: 0, length: 5, crc: 0 }));
-  const getMany = async () => {
-    cache.onWritten([{ key: recordKey(1), value: encodePointer(after) }]);
-    return [encodePointer(before)];
-  };
-  expect(await lookUpRows({ getMany }, cache, [recordKey(1)])).toEqual([before]);
-  expect(cache.get(recordKey(1))).toEqual(after);
-  expect(cache.get(recordKey(1 + 2 ** 32))).toBeUndefined();
-});
-
 test("a scan that keeps pointers reads no value file", async () => {
   const machine = new StoreMachine();
+  await put(await machine.open(), revisionsUpTo(20));
   const store = await machine.open();
-  await put(store, revisionsUpTo(20));
   const paths = new Set();
   machine.beforeIo = (_, path) => void paths.add(path);
   expect(await countPointers(store)).toBe(20);
@@ -160,13 +117,14 @@ test("mostly dead files are collected although the garbage is small, without a p
   const store = await machine.open();
   await put(store, revisionsUpTo(9000));
   const deleted = revisionsUpTo(4500).filter((revision) => revision > 3500 && revision % 10 !== 0);
-  let scans = 0;
-  machine.beforeIo = (operation) => void (scans += Number(operation === "scan"));
+  const getMany = machine.rows.getMany.bind(machine.rows);
+  let readRows = 0;
+  machine.rows.getMany = (keys) => getMany(keys).finally(() => (readRows += keys.length));
   await remove(store, deleted);
   await settle();
   expect(machine.valueBytes()).toBeLessThan((9000 - 0.9 * deleted.length) * 300);
-  // A pass over all rows takes five scans.
-  expect(scans).toBeLessThanOrEqual(2);
+  // The store has 71 rows.
+  expect(readRows).toBeLessThanOrEqual(20);
   expect(await store.getMany([recordKey(3510), recordKey(4490)])).toEqual([record(3510), record(4490)]);
 });
 
@@ -248,36 +206,6 @@ test("a collection does not bring back a record that was deleted after the colle
   };
   await store.compact(RECORDS);
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(live.slice(1)));
-});
-
-test("a defragmentation moves large records from their rows to value files, in steps that fit the disk", async () => {
-  const machine = new StoreMachine();
-  const inline = await machine.open({ limits: { ...LIMITS, minValueBytes: Infinity } });
-  await put(inline, revisionsUpTo(50));
-  await inline.close();
-  machine.capacityBytes = 20_000;
-  const store = await machine.open();
-  let compactions = 0;
-  machine.beforeIo = (operation) => void (compactions += Number(operation === "compact"));
-  await store.compact(RECORDS);
-  expect(compactions).toBeGreaterThan(1);
-  expect(await countPointers(store)).toBe(50);
-  expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(revisionsUpTo(50)));
-});
-
-test("a defragmentation finds a few large records among many small rows with few scans", async () => {
-  const machine = new StoreMachine();
-  const inline = await machine.open({ limits: { ...LIMITS, minValueBytes: Infinity } });
-  const large = [1, 2000, 55_000, 60_000];
-  await put(inline, revisionsUpTo(60_000), 99);
-  await put(inline, large);
-  await inline.close();
-  const store = await machine.open();
-  machine.rowScans = 0;
-  await store.compact(RECORDS);
-  expect(machine.rowScans).toBeLessThanOrEqual(6);
-  expect(machine.valueBytes()).toBe(large.length * 300);
-  expect(await store.getMany(large.map(recordKey))).toEqual(large.map((revision) => record(revision)));
 });
 
 test("a defragmentation needs free space for only one file's live records", async () => {
@@ -408,21 +336,6 @@ test("a start cuts off what no batch has committed, and continues the last file"
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([1, 2]));
 });
 
-test("a deletion reads its row only if the record may be in a value file", async () => {
-  const machine = new StoreMachine();
-  const store = await machine.open({ onFailure: undefined });
-  await put(store, [1]);
-  await put(store, [2, 3, 4], 50);
-  const countCalls = async (revision, deletedBytes) => {
-    let calls = 0;
-    machine.beforeIo = () => void calls++;
-    await store.write([{ key: recordKey(revision), value: undefined, deletedBytes }], { sync: true });
-    return calls;
-  };
-  const withoutLookup = await countCalls(2, 99);
-  expect([await countCalls(3, 100), await countCalls(4, undefined)]).toEqual([withoutLookup + 1, withoutLookup + 1]);
-});
-
 test("a defragmentation reports the bytes that it moves", async () => {
   // Without `onFailure`, no background collection moves the record first.
   const store = await new StoreMachine().open({ onFailure: undefined });
@@ -430,5 +343,5 @@ test("a defragmentation reports the bytes that it moves", async () => {
   await remove(store, [1]);
   let movedBytes = 0;
   await store.compact(RECORDS, (bytes) => (movedBytes += bytes));
-  expect(movedBytes).toBe(recordKey(2).length + record(2).length);
+  expect(movedBytes).toBe(record(2).length);
 });

@@ -1,9 +1,10 @@
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
 import { crc32c } from "#/server/lib/base/crc32c.ts";
 import { DiskError } from "#/server/lib/ports/disk-error.ts";
 import { ValueReader } from "#/server/storage/value-files/value-reader.ts";
-import { FOLDER, record, recordKey } from "./store-machine.ts";
+import { FOLDER, record } from "./store-machine.ts";
+import { Pointers } from "#/server/storage/backend/pointers.ts";
 
 const CONTENT = record(1, 200);
 const pathOf = (file) => `${FOLDER}/00000${file}.val`;
@@ -11,23 +12,28 @@ const bytesOf = ({ offset, length }) => CONTENT.subarray(offset, offset + length
 const pointer = (file, offset, length = 10) => ({ file, offset, length, crc: crc32c(bytesOf({ offset, length })) });
 const withCode = (code, path) => Object.assign(new Error(code), { code, path });
 
-/** Creates a reader of files that all have the same content. With `failure`, every read rejects. */
+/** Returns the pointers as those of the revisions from 1 on. */
+function listOf(pointers) {
+  const list = new Pointers(0);
+  for (const [index, each] of pointers.entries()) list.push({ main: index + 1, sub: 0, isTombstone: false }, each);
+  return list;
+}
+
+/** Creates a reader of files that all have the same content. With `failure`, every read of that path rejects. */
 function createReader(failure?) {
   const [reads, onFailure, closeFile, close] = [[], vi.fn(), vi.fn(), vi.fn()];
-  const read = async (ranges) => {
-    if (failure) throw failure;
-    reads.push(...ranges.map(({ path, position, length }) => `${path.at(-5)}:${position}+${length}`));
-    return ranges.map(({ position, length }) => bytesOf({ offset: position, length }));
+  const read = async (ranges, toPath) => {
+    const parts = [];
+    for (let at = 0; at < ranges.length; at += 3) {
+      const [file, offset, length] = ranges.slice(at, at + 3);
+      if (toPath(file) === failure?.path) throw failure;
+      reads.push(`${file}:${offset}+${length}`);
+      parts.push(Buffer.concat([bytesOf({ offset, length })], length));
+    }
+    return Buffer.concat(parts);
   };
   const reader = new ValueReader({ folder: FOLDER, rangeReader: { read, closeFile, close }, onFailure });
-  return {
-    reader,
-    reads,
-    onFailure,
-    closeFile,
-    close,
-    read: (pointers) => reader.read(pointers, 5, (n) => recordKey(n + 1)),
-  };
+  return { reader, reads, onFailure, close, read: (pointers) => reader.read(listOf(pointers), 5) };
 }
 
 test.each([
@@ -56,8 +62,8 @@ test.each([
 
 test("a missing file is damage to its own records, and not to those that were read with them", async () => {
   const { reader, onFailure } = createReader(new DiskError("open", pathOf(2), withCode("ENOENT")));
-  const rows = [1, 2, 3, 2].map((file, n) => [recordKey(n + 1), encodePointer(pointer(file, 0))]);
-  expect(await reader.verify(rows)).toEqual(
+  const { damage } = await reader.inspect(listOf([1, 2, 3, 2].map((file) => pointer(file, 0))), 5);
+  expect([...damage.values()]).toEqual(
     [2, 4].map((revision) => ({ file: pathOf(2), reason: "the value file is missing", revision, subRevision: 0 })),
   );
   expect(onFailure).not.toHaveBeenCalled();
@@ -72,4 +78,19 @@ test.each([
   await reader.close();
   await expect(read([pointer(1, 0)])).rejects.toBe(failure);
   expect([onFailure.mock.calls, close.mock.calls]).toEqual([[[failure]], [[]]]);
+});
+
+test("one wrong checksum shows among records that touch, overlap or have gaps, and the others keep their bytes", async () => {
+  const anyPointer = fc
+    .tuple(fc.nat(1), fc.nat(18), fc.nat(12))
+    .map(([file, at, length]) => pointer(file + 1, 10 * at, length));
+  await fc.assert(
+    fc.property(fc.array(anyPointer, { minLength: 1 }), fc.nat(), async (pointers, chosen) => {
+      const { reader, read } = createReader();
+      expect(await read(pointers)).toEqual(pointers.map(bytesOf));
+      const wrong = chosen % pointers.length;
+      const { damage } = await reader.inspect(listOf(pointers.with(wrong, { ...pointers[wrong], crc: 1 })), 5);
+      expect([...damage.keys()]).toEqual([wrong]);
+    }),
+  );
 });

@@ -25,7 +25,14 @@ function changing(desiredLimits, member = {}, volume = {}) {
 const expanding = (capacity, stage = "Requested") => ({ capacity, expansion: { desiredSize: "16Gi", stage } });
 const [LOWER, HIGHER, SMALL] = [{ quotaBytes: 1000 * MIB }, { quotaBytes: 4 * GIB }, { lowerMemoryBytes: 256 * MIB }];
 
+const NEW_IMAGE = { migratingPods: [pod(0).uid] };
+const withFree = (mebibytes) => ({
+  dbSizeInUse: 900 * MIB,
+  space: { indexBytes: 36 * MIB, volumeFreeBytes: mebibytes * MIB },
+});
+
 test.each([
+  ["a migration that lacks space", changing(NEW_IMAGE, withFree(999)), "Wait RolloutBlocked"],
   ["data at 80% of a lower quota", changing(LOWER, { dbSizeInUse: 800 * MIB }), "Wait RolloutBlocked"],
   ["a database at 80% of it", changing(LOWER, { dbSize: 800 * MIB }), "Defragment RolloutInProgress"],
   ["a key index at a lower limit", changing(SMALL, { space: { indexBytes: 64 * MIB } }), "Wait RolloutBlocked"],
@@ -40,6 +47,12 @@ test.each([
   [
     "a database just below 80% of a lower quota",
     changing(LOWER, { dbSize: 800 * MIB - 1, dbSizeInUse: 800 * MIB - 1 }),
+  ],
+  ["a migration that has its space", changing(NEW_IMAGE, withFree(1000))],
+  ["a full volume that is not migrated", changing({ migratingPods: ["other"] }, withFree(0))],
+  [
+    "a migration on a volume that needs the restart to grow",
+    changing(NEW_IMAGE, withFree(0), expanding("4Gi", "FileSystemPending")),
   ],
   ["a full database under an unchanged quota", changing({ quotaBytes: 2 * GIB }, { dbSizeInUse: 2 * GIB })],
   ["a key index just below a lower limit", changing(SMALL, { space: { indexBytes: 64 * MIB - 1 } })],

@@ -88,16 +88,6 @@ test("a restore of a large snapshot waits for a hash that takes longer than the 
   expect([valuesOf(await options.load()), await options.disk.list("/")]).toEqual([{ k: "value" }, ["db"]]);
 });
 
-test("a restore opens its store as an import", async () => {
-  const options = await snapshot();
-  const modes = [];
-  await restoreSnapshot({
-    ...options,
-    openStore: (path, mode) => options.openStore(path).finally(() => modes.push(mode)),
-  });
-  expect(modes).toEqual([{ isImport: true }]);
-});
-
 test("a snapshot without a hash needs --skip-hash-check", async () => {
   const options = await snapshot({ hasHash: false });
   await expect(restoreSnapshot(options)).rejects.toThrow("snapshot missing hash but --skip-hash-check=false");

@@ -6,7 +6,7 @@ import { crc32c } from "#/server/lib/base/crc32c.ts";
 import { salvage } from "#/server/member/data-dir/salvage/salvage.ts";
 import { findStoppedMember } from "#/server/member/data-dir/stopped-member/stopped-member.ts";
 import { readSurvivingRecords } from "#/server/storage/value-files/read-surviving-records.ts";
-import { parseValueFileName } from "#/server/storage/value-files/value-file-options.ts";
+import { ValueReader } from "#/server/storage/value-files/value-reader.ts";
 import { CountingStore, restoreTarget, stoppedMember, valuesOf } from "../stopped-member.ts";
 
 export const BUMP = 1000;
@@ -35,18 +35,20 @@ export async function damagedMember({ stored, logged = [], records = {}, lost = 
     .filter(([key]) => !lost.some((bounds) => overlaps(bounds, { first: key, last: key })))
     .map(([key, value]) => {
       const revision = key[0] === KEY_PREFIX ? decodeRevision(key, 1) : undefined;
-      if (!revision || revision.isTombstone) return { key, value };
+      if (!revision) return { key, value };
       const damage = records[revision.sub === 0 ? revision.main : `${revision.main}.${revision.sub}`];
       const file = files.push(() => damage?.(new Uint8Array(value)) ?? value) - 1;
       return { key, value: encodePointer({ file, offset: 0, length: value.length, crc: crc32c(value) }) };
     });
-  const reader = { read: async (ranges) => ranges.map(({ path }) => files[parseValueFileName(path)]()) };
+  const read = async (ranges) =>
+    Buffer.concat(ranges.flatMap((file, at) => (at % 3 === 0 ? [Buffer.concat([files[file]()], ranges[at + 2])] : [])));
+  const reader = new ValueReader({ folder: "", rangeReader: { read } });
   const source = {
     copyRows: async (into) => {
       await into.write(operations, { sync: false });
       return { lost: lost.map((bounds) => ({ damage: TABLE_DAMAGE, ...bounds })), corrected: [] };
     },
-    readRecords: (rows) => readSurvivingRecords(reader, "", rows),
+    readRecords: (rows) => readSurvivingRecords(reader, rows),
   };
   return {
     ...member,

@@ -42,13 +42,26 @@ test("a salvage keeps current values, leases and users, drops the history, and o
   expect(scratch.openScans).toBe(0);
 });
 
+test("a flipped bit is corrected with a warning in a small record and in a deletion, and only names a large record's key", async () => {
+  const stored = [put("a", "x".repeat(3000)), put("b"), put("c"), remove("c")];
+  const { dropped, values, report } = await salvaged({
+    stored,
+    records: { 2: flipKey(2), 3: flipKey(2), 5: flipKey(2) },
+  });
+  expect([dropped, values, report.corrected.map(({ revision }) => revision)]).toEqual([
+    ["current a 2"],
+    { b: "1" },
+    [3, 5],
+  ]);
+});
+
 describe("a damaged record", () => {
   const UNKNOWN_AT_4 = ["unknown 4 4", "doubtful a 2", "doubtful b 3"];
 
   test.each([
     ["costs no key if a later one has replaced it", { 2: spoilValue }, ["replaced a 2"], ALL_VALUES],
     ["costs its key, whose older value does not return", { 4: spoilValue }, ["current a 4"], { b: "1", c: "1" }],
-    ["is named correctly after a flipped bit in its key", { 4: flipKey(2) }, ["current a 4"], { b: "1", c: "1" }],
+    ["is corrected after a flipped bit", { 4: flipKey(2) }, [], ALL_VALUES],
     ["is not attributed to a key whose history it does not continue", { 4: flipKey(3) }, UNKNOWN_AT_4, { c: "1" }],
     [
       "of which nothing is left costs all keys that were last written before it",

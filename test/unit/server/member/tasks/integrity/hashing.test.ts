@@ -49,8 +49,7 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
   });
   const workQueue = new WorkQueue(clock, SLICED_WORK);
   const hashing = new Hashing({ replica, flusher, pins: new Pins(), scanPins: new Pins(), workQueue });
-  const point = { revision: 9, compactRevision: 0 };
-  const expected = [await hashing.compactionHash(point), await hashing.hash()];
+  const expected = await hashing.hash();
   const scan = store.scan.bind(store);
   let slices = 0;
   store.scan = (range) => {
@@ -60,10 +59,7 @@ test("a hash is recomputed from the start if its scan is aborted", async () => {
       next: (limit) => (++slices === 2 ? Promise.reject(new ScanAbortedError()) : originalScan.next(limit)),
     };
   };
-  const actual: unknown[] = [await hashing.compactionHash(point)];
-  slices = 0;
-  actual.push(await hashing.hash());
-  expect(actual).toEqual(expected);
+  expect([await hashing.hash(), slices > 2]).toEqual([expected, true]);
   const context = { isCancelled: true };
   await expect(hashing.hashKv(0, context)).rejects.toThrow("canceled");
   await expect(hashing.hash(context)).rejects.toThrow("canceled");
