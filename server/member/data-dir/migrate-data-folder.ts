@@ -5,7 +5,6 @@ import { DiskError } from "../../lib/ports/disk-error.ts";
 import type { Disk } from "../../lib/ports/disk.ts";
 import type { StateMachine } from "../../state/apply/state-machine.ts";
 import { versionsFrom } from "../../state/mvcc/versions-from.ts";
-import { VALUE_FILE_SUFFIX } from "../../storage/backend/value-pointer.ts";
 import { formatSpace, SPACE_MARGIN_BYTES } from "./conversion/conversion-space.ts";
 import { DataFolderError } from "./data-folder-error.ts";
 import type { DataFolder } from "./data-folder.ts";
@@ -59,7 +58,9 @@ export async function migrateDataFolder(
     await raiseFormat(options);
   } catch (cause) {
     await disk.remove(staging);
-    throw cause instanceof DiskError && cause.isFull ? await lackOfSpace(options, opened, cause) : cause;
+    throw cause instanceof DiskError && cause.isFull
+      ? lackOfSpaceError(folder, await migrationBytes(disk, from), cause)
+      : cause;
   }
   await store.close();
   const path = await replaceStore(disk, folder, from, staging);
@@ -79,17 +80,20 @@ async function replaceStore(disk: Disk, folder: DataFolder, from: string, stagin
   return to;
 }
 
-async function lackOfSpace(
-  { disk, folder }: RecoverOptions,
-  { store, storeFolder: path }: OpenedStore,
-  cause: DiskError,
-): Promise<Error> {
-  let bytes = (await store.sizeOnDisk()) + SPACE_MARGIN_BYTES;
+/** Returns the free space that a migration needs at most. It copies everything but the value files. */
+export async function migrationBytes(disk: Disk, path: string): Promise<number> {
+  let bytes = SPACE_MARGIN_BYTES;
   for (const name of await disk.list(path)) {
-    if (!name.endsWith(VALUE_FILE_SUFFIX)) continue;
-    const file = await disk.open(join(path, name), "read");
-    bytes -= await file.size().finally(() => file.close());
+    if (!/\.(ldb|log)$/.test(name)) continue;
+    // A running member may delete the file at any time.
+    const file = await disk.open(join(path, name), "read").catch(() => undefined);
+    bytes += (await file?.size().finally(() => file.close())) ?? 0;
   }
+  return bytes;
+}
+
+/** Returns the error for a migration that lacks the space for this many bytes. */
+export function lackOfSpaceError(folder: DataFolder, bytes: number, cause?: DiskError): Error {
   return new DataFolderError(
     `data directory ${folder.root}: the migration to format ${String(DATA_FORMAT)} needs up to ${formatSpace(bytes)} of ` +
       "free space: free up space or enlarge the volume, and start again. The data is unchanged, so the previous " +

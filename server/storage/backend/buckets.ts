@@ -1,6 +1,11 @@
 import { must } from "../../lib/base/assert.ts";
-import type { StoreRange } from "./store.ts";
 import { concatBytes } from "../../lib/base/bytes.ts";
+
+/** A half-open range of keys in bytewise order. If `to` is undefined, the range has no upper bound. */
+export interface StoreRange {
+  readonly from: Uint8Array;
+  readonly to: Uint8Array | undefined;
+}
 
 /** etcd's buckets in the order of their names, which is the order of a full scan, of snapshots and of the hash. */
 export const BUCKETS = [

@@ -1,7 +1,7 @@
-import { bucketKey, keyAfter, PRIVATE_BUCKET, PRIVATE_ROWS } from "./buckets.ts";
+import { bucketKey, keyAfter, PRIVATE_BUCKET, PRIVATE_ROWS, type StoreRange } from "./buckets.ts";
 import { firstRows } from "./read-ahead.ts";
 import { recordRange } from "./revision.ts";
-import type { RowStore, StoreOperation, StoreRange, StoreRow } from "./store.ts";
+import type { RowStore, StoreOperation, StoreRow } from "./store.ts";
 import { readUint64 } from "./uint64.ts";
 import { must } from "../../lib/base/assert.ts";
 import type { Revision } from "../../lib/base/ids.ts";

@@ -1,6 +1,6 @@
 import { compareBytes } from "../../lib/base/bytes.ts";
-import { AFTER_RECORDS, BEFORE_RECORDS, RECORDS } from "./buckets.ts";
-import type { RowStore, StoreRange, StoreScan } from "./store.ts";
+import { AFTER_RECORDS, BEFORE_RECORDS, RECORDS, type StoreRange } from "./buckets.ts";
+import type { RowStore, StoreScan } from "./store.ts";
 
 /** Returns a scan that takes the records of a range from `scanRecords`, and all other rows from `rows`. */
 export function joinedScan(

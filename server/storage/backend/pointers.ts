@@ -1,6 +1,5 @@
 import type { Revision } from "../../lib/base/ids.ts";
 import { packSubRevision, type RecordId, type RevisionKey } from "./revision.ts";
-import type { ValuePointer } from "./value-pointer.ts";
 
 /** The 32-bit words of a pointer. `SUB` is a packed sub revision. */
 const [MAIN_HIGH, MAIN_LOW, SUB, FILE, OFFSET, LENGTH, CRC, WORDS] = [0, 1, 2, 3, 4, 5, 6, 7] as const;
@@ -8,6 +7,18 @@ const [MAIN_HIGH, MAIN_LOW, SUB, FILE, OFFSET, LENGTH, CRC, WORDS] = [0, 1, 2, 3
 const DAMAGED = 1 << 30;
 
 export const POINTER_BYTES: number = 4 * WORDS;
+
+/** The location and checksum of a record in a value file. */
+export interface ValuePointer {
+  /** The number in the value file's name. */
+  readonly file: number;
+  readonly offset: number;
+  readonly length: number;
+  /** The CRC-32C of the record. */
+  readonly crc: number;
+  /** Whether the record was damaged before a migration wrote it. Its checksum may then be wrong too. */
+  readonly isDamaged?: boolean;
+}
 
 /**
  * A list of records' revisions, locations and checksums in one array, so that bulk work makes no object for a record.

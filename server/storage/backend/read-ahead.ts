@@ -1,4 +1,5 @@
-import type { RowStore, ScanOptions, StoreRange, StoreRow, StoreScan } from "./store.ts";
+import type { RowStore, ScanOptions, StoreRow, StoreScan } from "./store.ts";
+import type { StoreRange } from "./buckets.ts";
 
 /** The approximate number of bytes that `forEachRow` reads at a time and visits in one event-loop iteration. */
 const VISIT_BYTES = 256 * 1024;

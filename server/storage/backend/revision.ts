@@ -1,7 +1,6 @@
 import type { Revision } from "../../lib/base/ids.ts";
 import { Slab } from "../../lib/base/slab.ts";
-import { KEY_PREFIX } from "./buckets.ts";
-import type { StoreRange } from "./store.ts";
+import { KEY_PREFIX, type StoreRange } from "./buckets.ts";
 import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 
 /**

@@ -1,5 +1,5 @@
-import { bucketKey, INDEX_PAGES_FROM, META, PRIVATE_BUCKET } from "./buckets.ts";
-import type { RowStore, Store, StoreOperation, StoreRange } from "./store.ts";
+import { bucketKey, INDEX_PAGES_FROM, META, PRIVATE_BUCKET, type StoreRange } from "./buckets.ts";
+import type { RowStore, Store, StoreOperation } from "./store.ts";
 import { must } from "../../lib/base/assert.ts";
 import type { Revision } from "../../lib/base/ids.ts";
 import { decodeRevision } from "./revision.ts";

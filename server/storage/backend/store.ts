@@ -2,6 +2,7 @@ import type { Damage } from "../../lib/ports/damage-error.ts";
 import type { VerifyRange, VerifyStep } from "./verification.ts";
 import type { Pointers } from "./pointers.ts";
 import type { RecordId, RevisionKey } from "./revision.ts";
+import type { StoreRange } from "./buckets.ts";
 
 /** One change in a batch. It is a put if it has a value, and a delete otherwise. */
 export interface StoreOperation {
@@ -12,12 +13,6 @@ export interface StoreOperation {
 }
 
 export type StoreRow = readonly [key: Uint8Array, value: Uint8Array];
-
-/** A half-open range of keys in bytewise order. If `to` is undefined, the range has no upper bound. */
-export interface StoreRange {
-  readonly from: Uint8Array;
-  readonly to: Uint8Array | undefined;
-}
 
 /**
  * Reads a range in key order, as it was when the scan was opened. Later writes are not visible. Only one `next` may be

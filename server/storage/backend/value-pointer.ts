@@ -2,24 +2,12 @@ import { Slab } from "../../lib/base/slab.ts";
 import { KEY_PREFIX } from "./buckets.ts";
 import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 import { must } from "../../lib/base/assert.ts";
-import { Pointers } from "./pointers.ts";
+import { Pointers, type ValuePointer } from "./pointers.ts";
 import { decodeRevision } from "./revision.ts";
 import type { StoreRow } from "./store.ts";
 
 /** The end of every value file's name. */
 export const VALUE_FILE_SUFFIX = ".val";
-
-/** The location and checksum of a record in a value file. */
-export interface ValuePointer {
-  /** The number in the value file's name. */
-  readonly file: number;
-  readonly offset: number;
-  readonly length: number;
-  /** The CRC-32C of the record. */
-  readonly crc: number;
-  /** Whether the record was damaged before a migration wrote it. Its checksum may then be wrong too. */
-  readonly isDamaged?: boolean;
-}
 
 /**
  * Older formats and a salvage give a record's pointer a row of its own. Its value is this byte, followed by the four

@@ -1,8 +1,8 @@
-import { AFTER_RECORDS, BEFORE_RECORDS, KEY_PREFIX } from "../backend/buckets.ts";
+import { AFTER_RECORDS, BEFORE_RECORDS, KEY_PREFIX, type StoreRange } from "../backend/buckets.ts";
 import { damageOfRow } from "../backend/damaged-rows.ts";
 import { forEachRow } from "../backend/read-ahead.ts";
 import { retryAbortedScan } from "../backend/scan-aborted-error.ts";
-import type { RowStore, StoreOperation, StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
+import type { RowStore, StoreOperation, StoreRow, StoreScan } from "../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";

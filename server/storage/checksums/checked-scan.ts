@@ -1,6 +1,6 @@
-import { KEY_PREFIX } from "../backend/buckets.ts";
+import { KEY_PREFIX, type StoreRange } from "../backend/buckets.ts";
 import { damageOfRow } from "../backend/damaged-rows.ts";
-import type { RowStore, StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
+import type { RowStore, StoreRow, StoreScan } from "../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 import { compareBytes } from "../../lib/base/bytes.ts";
 import { isUnreadable, type Damage } from "../../lib/ports/damage-error.ts";

@@ -3,6 +3,7 @@ import type { ByteString } from "../../lib/base/byte-string.ts";
 import { KEY_PREFIX } from "../backend/buckets.ts";
 import type { StoreOperation } from "../backend/store.ts";
 import { emptyGroup, findGroup, groupOperation, rootOperation, type RowGroup, type RowGroups } from "./row-groups.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
 
 /** The size at which a group of records is full. A scan reads a whole group before it returns any of its records. */
 const GROUP_RECORDS = 512;
@@ -11,7 +12,7 @@ const GROUP_RECORDS = 512;
 export class GroupEditor {
   readonly #before: RowGroups;
   readonly #list: RowGroup[];
-  readonly #changed = new Map<ByteString, RowGroup>();
+  readonly #changed = new LargeMap<RowGroup>();
   #lastRecord: ByteString;
   #total: number;
 
@@ -38,7 +39,7 @@ export class GroupEditor {
   /** Returns the new groups, and appends the operations that store them to a batch. */
   finish(batch: StoreOperation[]): RowGroups {
     const groups = { ...this.#before, list: this.#list, lastRecord: this.#lastRecord, total: this.#total };
-    batch.push(...this.#changed.values().map(groupOperation), rootOperation(groups));
+    batch.push(...Array.from(this.#changed, ([, group]) => groupOperation(group)), rootOperation(groups));
     return groups;
   }
 

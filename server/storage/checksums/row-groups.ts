@@ -6,9 +6,10 @@ import {
   INDEX_PAGES_FROM,
   POINTER_ROWS_PREFIX,
   VALUE_FILES_PREFIX,
+  type StoreRange,
 } from "../backend/buckets.ts";
 import { forEachRow } from "../backend/read-ahead.ts";
-import type { RowStore, StoreOperation, StoreRange } from "../backend/store.ts";
+import type { RowStore, StoreOperation } from "../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 import { DamageError } from "../../lib/ports/damage-error.ts";

@@ -11,7 +11,7 @@ import { HeldFiles } from "./held-files.ts";
 import { LeveldownBatch } from "./leveldown-batch.ts";
 import { checkManifestAndLogs, withRecoveryAdvice } from "./leveldown-damage.ts";
 import { callLeveldown, openDatabase } from "../leveldown/leveldown-database.ts";
-import { HELD_FILES_SHARE, storeOptions } from "./store-options.ts";
+import { STORE_OPTIONS } from "./store-options.ts";
 
 /**
  * The maximum number of reads in libuv's thread pool at a time. In addition, the store runs at most one write, one
@@ -29,6 +29,8 @@ const MIN_ROW_BYTES = Math.floor(SLICE_BYTES / 2000);
 /** Sorts after every key, because no revision begins with 0xff. */
 export const LAST_KEY = Buffer.alloc(16, 0xff);
 
+/** The share of the process's open file limit that `HeldFiles` may use. */
+const HELD_FILES_SHARE = 1 / 10;
 const HELD_FILES_OPTIONS = { minFreeBytes: 1024 * 1024 * 1024, refreshIntervalMs: 1000 };
 /** A routine reopening waits for free descriptors in these steps. */
 const DESCRIPTOR_PAUSE_MS = 50;
@@ -166,7 +168,7 @@ export class DatabaseHandle {
 
   async #open(): Promise<void> {
     // Without a CURRENT file, LevelDB would create a new database and delete every table.
-    this.#database = await openDatabase(this.#folder, { ...storeOptions(), createIfMissing: false });
+    this.#database = await openDatabase(this.#folder, { ...STORE_OPTIONS, createIfMissing: false });
     this.#smallBatch = new LeveldownBatch(this.#database);
   }
 

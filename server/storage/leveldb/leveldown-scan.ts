@@ -1,11 +1,12 @@
 import type { LevelDownIterator } from "leveldown";
 import { ScanAbortedError } from "../backend/scan-aborted-error.ts";
-import type { StoreRange, StoreRow, StoreScan } from "../backend/store.ts";
+import type { StoreRow, StoreScan } from "../backend/store.ts";
 import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
 import { plainBytes } from "../../lib/base/bytes.ts";
 import { callLeveldown } from "../leveldown/leveldown-database.ts";
 import { ScanHistory, type KeySpan, type ScanSlice } from "./scan-history.ts";
 import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
+import type { StoreRange } from "../backend/buckets.ts";
 
 /**
  * A slice also ends once it has this many rows, which is the most that leveldown reads in one call. A slice of pointers

@@ -1,7 +1,7 @@
 import * as fs from "node:fs/promises";
 import * as path from "node:path";
 import type { LevelDown } from "leveldown";
-import type { RowStore, StoreOperation, StoreRange, StoreScan } from "../backend/store.ts";
+import type { RowStore, StoreOperation, StoreScan } from "../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
 import { bytesOf } from "../../lib/base/byte-string.ts";
 import { asBuffer, plainBytes } from "../../lib/base/bytes.ts";
@@ -17,11 +17,12 @@ import { LeveldownScan } from "./leveldown-scan.ts";
 import { LogWatch } from "./log-watch.ts";
 import { prepareFiles, type TableCheck } from "./prepare-files.ts";
 import { RoutineReopener } from "./routine-reopener.ts";
-import { storeOptions } from "./store-options.ts";
+import { STORE_OPTIONS } from "./store-options.ts";
 import { RESERVED_BYTES, type ReservedSpace } from "../disk/reserved-space.ts";
 import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 import { LeveldownVerifier } from "./leveldown-verifier.ts";
 import { rejectDamagedTables, withRecoveryAdvice } from "./leveldown-damage.ts";
+import type { StoreRange } from "../backend/buckets.ts";
 
 /** How many bytes a scan reads ahead in one thread pool call. */
 const SCAN_READ_AHEAD_BYTES = 256 * 1024;
@@ -53,7 +54,7 @@ export async function openLeveldownStore(
   checkTables: TableCheck = (manifest) => rejectDamagedTables(manifest.tables),
 ): Promise<RowStore> {
   await prepareFiles(folder, checkTables, memberOptions?.logger);
-  const database = await openDatabase(folder, storeOptions()).catch((error: unknown) => {
+  const database = await openDatabase(folder, STORE_OPTIONS).catch((error: unknown) => {
     throw withRecoveryAdvice(error, folder);
   });
   return new LeveldownStore(folder, database, memberOptions);

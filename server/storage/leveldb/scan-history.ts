@@ -1,6 +1,7 @@
-import type { StoreRange, StoreRow } from "../backend/store.ts";
+import type { StoreRow } from "../backend/store.ts";
 import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string.ts";
 import { SortedMap } from "../../lib/base/sorted-map.ts";
+import type { StoreRange } from "../backend/buckets.ts";
 
 /** The memory that a saved row needs in addition to its key and value. */
 const ROW_OVERHEAD_BYTES = 150;

@@ -13,11 +13,12 @@ import {
   KEY_PREFIX,
   keyAfter,
   RECORDS,
+  type StoreRange,
 } from "../backend/buckets.ts";
 import { forEachRow, readAhead } from "../backend/read-ahead.ts";
 import { firstRecordFrom, rowKey } from "../backend/revision.ts";
 import { PRIVATE_ROWS, SAVED_INDEX_KEY } from "../backend/saved-index.ts";
-import type { MigrationHooks, RowStore, StoreOperation, StoreRange } from "../backend/store.ts";
+import type { MigrationHooks, RowStore, StoreOperation } from "../backend/store.ts";
 import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
 import { CHECKSUM_BYTES, keyChecksum, storedChecksum } from "../checksums/row-checksum.ts";
 import type { WrittenRow } from "../value-files/batch-writer.ts";

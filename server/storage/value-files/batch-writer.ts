@@ -1,12 +1,11 @@
 import { KEY_PREFIX } from "../backend/buckets.ts";
 import type { RowStore, StoreOperation } from "../backend/store.ts";
-import type { ValuePointer } from "../backend/value-pointer.ts";
 import { DiskError, storeClosedError } from "../../lib/ports/disk-error.ts";
 import type { FileTable } from "./file-table.ts";
 import { ValueAppender } from "./value-appender.ts";
 import type { ValueFileOptions } from "./value-file-options.ts";
 import { must } from "../../lib/base/assert.ts";
-import type { Pointers } from "../backend/pointers.ts";
+import type { Pointers, ValuePointer } from "../backend/pointers.ts";
 import { decodeRevision } from "../backend/revision.ts";
 import { editPointerRows, type RecordChange } from "./edit-pointer-rows.ts";
 import type { PointerDirectory } from "./pointer-directory.ts";

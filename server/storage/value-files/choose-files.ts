@@ -7,28 +7,20 @@ const CHEAP_LIVE_SHARE = 1 / 4;
 /** A collection frees at least this fraction of the garbage, so that one pass over the rows serves many files. */
 export const MIN_COLLECTED_SHARE = 1 / 4;
 
-/** The sizes that decide when a collection is due, apart from those of the value files. */
-export interface CollectionSizes {
-  readonly rowStoreBytes: number;
-  readonly freeBytes: number;
-  readonly minGarbageBytes: number;
-}
-
 /**
  * Returns the garbage that a collection should free now, or 0. A collection is due if the garbage exceeds its share or
  * the disk's free space, or if enough of it is in files that are cheap to collect.
  */
-export function garbageToCollect(files: readonly ValueFile[], sizes: CollectionSizes): number {
-  let [live, garbage, cheapGarbage] = [sizes.rowStoreBytes, 0, 0];
+export function garbageToCollect(files: readonly ValueFile[], freeBytes: number, minGarbageBytes: number): number {
+  let [live, garbage, cheapGarbage] = [0, 0, 0];
   for (const { liveBytes, sizeBytes } of files) {
     live += liveBytes;
     garbage += sizeBytes - liveBytes;
     if (liveBytes <= sizeBytes * CHEAP_LIVE_SHARE) cheapGarbage += sizeBytes - liveBytes;
   }
-  const limit = Math.min(Math.max(live * GARBAGE_SHARE, sizes.minGarbageBytes), sizes.freeBytes);
+  const limit = Math.min(Math.max(live * GARBAGE_SHARE, minGarbageBytes), freeBytes);
   if (garbage > limit) return Math.max(garbage - limit, garbage * MIN_COLLECTED_SHARE);
-  // Even a cheap collection may have to examine every row.
-  return cheapGarbage > Math.max(sizes.rowStoreBytes * GARBAGE_SHARE, sizes.minGarbageBytes) ? cheapGarbage : 0;
+  return cheapGarbage > minGarbageBytes ? cheapGarbage : 0;
 }
 
 /**

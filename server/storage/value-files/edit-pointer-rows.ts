@@ -1,10 +1,9 @@
 import { must } from "../../lib/base/assert.ts";
 import { DiskError } from "../../lib/ports/disk-error.ts";
 import { DIRECTORY_PREFIX, POINTER_ROWS_PREFIX } from "../backend/buckets.ts";
-import { POINTER_BYTES, Pointers } from "../backend/pointers.ts";
+import { POINTER_BYTES, Pointers, type ValuePointer } from "../backend/pointers.ts";
 import { compareRecords, type RevisionKey } from "../backend/revision.ts";
 import type { StoreOperation } from "../backend/store.ts";
-import type { ValuePointer } from "../backend/value-pointer.ts";
 import type { FileTable } from "./file-table.ts";
 import type { PointerDirectory } from "./pointer-directory.ts";
 import { entryOperation, findPointerRow, pointerRowKey, putPointerRow, type PointerRow } from "./pointer-row.ts";

@@ -1,6 +1,6 @@
-import { VALUE_FILES_PREFIX } from "../backend/buckets.ts";
+import { VALUE_FILES_PREFIX, type StoreRange } from "../backend/buckets.ts";
 import { forEachRow } from "../backend/read-ahead.ts";
-import type { RowStore, StoreOperation, StoreRange, StoreRow } from "../backend/store.ts";
+import type { RowStore, StoreOperation, StoreRow } from "../backend/store.ts";
 import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 import { assert, must } from "../../lib/base/assert.ts";
 

@@ -40,8 +40,6 @@ export class GarbageCollector {
   #isCheckQueued = false;
   /** The file table's `changedBytes` at the last check. */
   #checkedBytes = -Infinity;
-  /** The size of the row store when it was last measured. */
-  #rowStoreBytes = 0;
 
   constructor(components: StoreComponents) {
     this.#components = components;
@@ -128,17 +126,14 @@ export class GarbageCollector {
   }
 
   async #collectIfDue(): Promise<void> {
-    const { rows, options } = this.#components;
+    const { options } = this.#components;
     await this.#deleteFiles();
     // While a scan holds dropped files, a collection would take more space and free none.
     if (this.#deferredRemovals.size > 0) return;
     if (this.#table.changedBytes >= this.#retryAtBytes) this.#unreadableFiles.clear();
-    const sizes = { freeBytes: await options.freeBytes(), minGarbageBytes: options.limits.minGarbageBytes };
-    const dueBytes = (): number =>
-      garbageToCollect(this.#collectableFiles, { ...sizes, rowStoreBytes: this.#rowStoreBytes });
-    if (dueBytes() === 0) return;
-    this.#rowStoreBytes = Math.max(0, (await rows.sizeOnDisk()) - this.#table.sizeBytes);
-    await this.#collect(this.#collectableFiles, dueBytes(), BACKGROUND_SPACE_SHARE);
+    const freeBytes = await options.freeBytes();
+    const dueBytes = garbageToCollect(this.#collectableFiles, freeBytes, options.limits.minGarbageBytes);
+    await this.#collect(this.#collectableFiles, dueBytes, BACKGROUND_SPACE_SHARE);
   }
 
   /**

@@ -1,9 +1,8 @@
 import { must } from "../../lib/base/assert.ts";
 import { DiskError } from "../../lib/ports/disk-error.ts";
-import { RECORDS } from "../backend/buckets.ts";
+import { RECORDS, type StoreRange } from "../backend/buckets.ts";
 import { Pointers } from "../backend/pointers.ts";
 import { compareRecords, firstRecordFrom, REVISION_BYTES, type RecordId } from "../backend/revision.ts";
-import type { StoreRange } from "../backend/store.ts";
 import type { PointerDirectory, RowContent } from "./pointer-directory.ts";
 import { findPointerRow, mayPointTo, type PointerRow } from "./pointer-row.ts";
 

@@ -1,9 +1,9 @@
 import { must } from "../../lib/base/assert.ts";
 import { bytesOf, byteString } from "../../lib/base/byte-string.ts";
-import { DIRECTORY_PREFIX, POINTER_ROWS_PREFIX } from "../backend/buckets.ts";
+import { DIRECTORY_PREFIX, POINTER_ROWS_PREFIX, type StoreRange } from "../backend/buckets.ts";
 import { Pointers } from "../backend/pointers.ts";
 import { compareRecords, decodeRevision, rowKey, type RecordId } from "../backend/revision.ts";
-import type { StoreOperation, StoreRange, StoreRow } from "../backend/store.ts";
+import type { StoreOperation, StoreRow } from "../backend/store.ts";
 import { storedChecksum, verifiedValue, withChecksum } from "../checksums/row-checksum.ts";
 
 /**

@@ -1,12 +1,12 @@
 import { must } from "../../lib/base/assert.ts";
-import { byteString, type ByteString } from "../../lib/base/byte-string.ts";
+import { byteString } from "../../lib/base/byte-string.ts";
 import { compareBytes } from "../../lib/base/bytes.ts";
-import { DIRECTORY_PREFIX, keyAfter, POINTER_ROWS_PREFIX, RECORDS } from "../backend/buckets.ts";
+import { DIRECTORY_PREFIX, keyAfter, POINTER_ROWS_PREFIX, RECORDS, type StoreRange } from "../backend/buckets.ts";
 import { overlaps, type CopiedRows, type DamagedRows } from "../backend/damaged-rows.ts";
 import { Pointers } from "../backend/pointers.ts";
 import { firstRows, forEachRow } from "../backend/read-ahead.ts";
 import { rowKey, type RevisionKey } from "../backend/revision.ts";
-import type { RowStore, StoreOperation, StoreRange } from "../backend/store.ts";
+import type { RowStore, StoreOperation } from "../backend/store.ts";
 import { encodePointer } from "../backend/value-pointer.ts";
 import { verifiedValue, withChecksum } from "../checksums/row-checksum.ts";
 import { correctedRow } from "../checksums/strip-checksums.ts";
@@ -18,6 +18,7 @@ import {
   WRONG_POINTER_ROW,
   type PointerRow,
 } from "./pointer-row.ts";
+import { LargeMap } from "../../lib/base/large-map.ts";
 
 const POINTER_ROWS: StoreRange = { from: Uint8Array.of(POINTER_ROWS_PREFIX), to: undefined };
 /** The bytes of pointer rows that are unpacked in one batch. */
@@ -29,7 +30,7 @@ const LAST_RECORD: RevisionKey = { main: Number.MAX_SAFE_INTEGER, sub: 0, isTomb
  * to the findings. The rows of the directory must already be verified. A copy of an older format stays as it is.
  */
 export async function unpackPointerRows(copy: RowStore, folder: string, found: CopiedRows): Promise<CopiedRows> {
-  const unseen = new Map<ByteString, PointerRow>();
+  const unseen = new LargeMap<PointerRow>();
   await forEachRow(copy, DIRECTORY, (row) => void unseen.set(byteString(row[0].subarray(1)), decodeEntry(row)));
   if (unseen.size === 0 && (await firstRows(copy, POINTER_ROWS, 1, 1)).length === 0) return found;
   const isLost = (first: Uint8Array, last = first): boolean =>
@@ -62,7 +63,7 @@ export async function unpackPointerRows(copy: RowStore, folder: string, found: C
     from = keyAfter(must(rows.at(-1))[0]);
   }
   const lost = found.lost.flatMap(withoutRecords);
-  for (const row of unseen.values())
+  for (const [, row] of unseen)
     lost.push({
       damage,
       first: rowKey({ ...row, isTombstone: false }),

@@ -1,8 +1,8 @@
-import type { ValuePointer } from "../backend/value-pointer.ts";
 import { crc32c } from "../../lib/base/crc32c.ts";
 import type { DiskFile } from "../../lib/ports/disk.ts";
 import type { FileTable } from "./file-table.ts";
 import { valueFilePath, type ValueFileOptions } from "./value-file-options.ts";
+import type { ValuePointer } from "../backend/pointers.ts";
 
 /**
  * A file is sealed when it holds this fraction of all value files' bytes. A small store then frees its space in small

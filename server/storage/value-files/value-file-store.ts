@@ -1,12 +1,4 @@
-import type {
-  RowStore,
-  ScanOptions,
-  Store,
-  StoreOperation,
-  StoreRange,
-  StoreRow,
-  StoreScan,
-} from "../backend/store.ts";
+import type { RowStore, ScanOptions, Store, StoreOperation, StoreRow, StoreScan } from "../backend/store.ts";
 import type { VerifyRange, VerifyStep } from "../backend/verification.ts";
 import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { GarbageCollector } from "./garbage-collector.ts";
@@ -15,7 +7,7 @@ import type { ValueFileOptions } from "./value-file-options.ts";
 import { LOOKUP_GAP_BYTES, SCAN_GAP_BYTES } from "./value-reader.ts";
 import { verifyRecords } from "./verify-records.ts";
 import { must } from "../../lib/base/assert.ts";
-import { KEY_PREFIX } from "../backend/buckets.ts";
+import { KEY_PREFIX, type StoreRange } from "../backend/buckets.ts";
 import { joinedScan } from "../backend/joined-scan.ts";
 import type { Pointers } from "../backend/pointers.ts";
 import { decodeRevision, rowKey } from "../backend/revision.ts";

@@ -1,10 +1,11 @@
 import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
 import { SortedMap } from "#/server/lib/base/sorted-map.ts";
-import type { Store, StoreOperation, StoreRange, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
+import type { Store, StoreOperation, StoreRow, StoreScan } from "#/server/storage/backend/store.ts";
 import { must } from "#/server/lib/base/assert.ts";
 import { crc32c } from "#/server/lib/base/crc32c.ts";
 import { Pointers } from "#/server/storage/backend/pointers.ts";
 import { decodeRevision } from "#/server/storage/backend/revision.ts";
+import type { StoreRange } from "#/server/storage/backend/buckets.ts";
 
 /**
  * An in-memory store for tests and simulations. Writes are visible immediately. A scan sees the rows that existed when

@@ -1,11 +1,12 @@
 import type { CopiedRows, SurvivingRow } from "../../../storage/backend/damaged-rows.ts";
 import { readAhead } from "../../../storage/backend/read-ahead.ts";
-import type { RowStore, StoreRange, StoreRow } from "../../../storage/backend/store.ts";
+import type { RowStore, StoreRow } from "../../../storage/backend/store.ts";
 import { takeRows } from "../../../storage/backend/value-pointer.ts";
 import { must } from "../../../lib/base/assert.ts";
 import { correctFlippedBit } from "../../../lib/base/flipped-bit.ts";
 import { decodeRecordHeader, isTombstoneRecord } from "../../../state/mvcc/record-codec.ts";
 import { decodeRevision } from "../../../storage/backend/revision.ts";
+import type { StoreRange } from "../../../storage/backend/buckets.ts";
 
 /** The bytes of rows, and of the records that they point to, that are read at a time. */
 const READ_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
 import { firstRows } from "../../../storage/backend/read-ahead.ts";
 import { decodeRevision, recordRange } from "../../../storage/backend/revision.ts";
 import { retryAbortedScan } from "../../../storage/backend/scan-aborted-error.ts";
-import type { StoreRange, StoreRow } from "../../../storage/backend/store.ts";
+import type { StoreRow } from "../../../storage/backend/store.ts";
 import { must } from "../../../lib/base/assert.ts";
 import { byteString } from "../../../lib/base/byte-string.ts";
 import { DomainError } from "../../../lib/base/domain-error.ts";
@@ -18,7 +18,7 @@ import { failAsDamaged } from "../../../lib/ports/damage-error.ts";
 import type { Event } from "../../../lib/proto/gen/kv_pb.js";
 import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 import type { StoreFlusher } from "./store-flusher.ts";
-import { keyAfter } from "../../../storage/backend/buckets.ts";
+import { keyAfter, type StoreRange } from "../../../storage/backend/buckets.ts";
 
 /** The bytes that one scan reads. The record that reaches this size is the last. */
 const SCAN_BYTES = 512 * 1024;

@@ -27,6 +27,8 @@ import { resolveDataFolder } from "../start-member.ts";
 import { needsConversion } from "./convert-at-start.ts";
 import { readBesideEtcd, watchEtcdDatabase } from "./read-beside-etcd.ts";
 import { upgradeNote } from "./upgrade-note.ts";
+import { DATA_FORMAT, isPrepared, readFormat } from "../../../member/data-dir/format-file.ts";
+import { lackOfSpaceError, migrationBytes } from "../../../member/data-dir/migrate-data-folder.ts";
 
 /**
  * Implements --check-data-dir. It yields the lines of its report, and throws what would stop a start. It takes no lock,
@@ -44,13 +46,26 @@ export async function* checkDataDir(config: Config, logger: Logger): AsyncGenera
   } else if (await needsConversion(config)) yield* checkEtcdData(config, folder);
   else {
     await checkDataFolder(nodeDisk, folder);
-    const { kind } = await inspectData(nodeDisk, folder);
-    yield kind === "begin" ? "data: none, so a start creates a new member" : "data: Kvorum's, so nothing is converted";
+    const verdict = await inspectData(nodeDisk, folder);
+    yield verdict.kind === "begin"
+      ? "data: none, so a start creates a new member"
+      : "data: Kvorum's, so nothing is converted";
+    if (verdict.kind === "resume" && verdict.store) yield* checkMigration(folder, verdict.store.folder);
     yield* checkKeptMode(config, folder);
   }
   yield `compatibility: ${formatMinorVersion(config.compatibility.release)}`;
   await checkAccess(folder);
   yield "accepted";
+}
+
+async function* checkMigration(folder: DataFolder, store: string): AsyncGenerator<string> {
+  const format = (await isPrepared(nodeDisk, folder)) ? await readFormat(nodeDisk, folder) : DATA_FORMAT;
+  if (format === DATA_FORMAT) return;
+  yield `migration: from format ${String(format)} to ${String(DATA_FORMAT)}, which older releases cannot open`;
+  const [needed, free] = [await migrationBytes(nodeDisk, store), await freeBytes(folder.snapshots)];
+  if (needed > free) throw lackOfSpaceError(folder, needed);
+  yield `space needed: ${formatSpace(needed)}`;
+  yield `space free: ${formatSpace(free)}`;
 }
 
 /** The store of a running member cannot be opened, so only a recorded version can be compared with the mode. */

@@ -141,7 +141,11 @@ async function expectMigrates(root: string, { contents, layout }, hadStandby: bo
   const { hash } = contents;
   runBuilt(root, "etcdutl", "defrag", "--data-dir=data");
   expect(runBuilt(root, "etcdutl", "hashkv", "data")).toContain(String(hash));
-  expect(layoutOf(DATA)).toEqual(layout);
+  const report = runBuilt(root, "etcd", "--check-data-dir", "--data-dir=data");
+  expect([layoutOf(DATA), report.includes("migration: from format")]).toEqual([
+    layout,
+    layout.format !== CURRENT_LAYOUT.format,
+  ]);
 
   const upgraded = await startBuiltMember(root, HERE, ...SAMPLE_FLAGS);
   expect(await upgraded.client.hashKv(0n)).toMatchObject({ hash });

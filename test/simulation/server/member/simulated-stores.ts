@@ -2,9 +2,10 @@ import { join } from "node:path";
 import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
 import type { Random } from "#/server/lib/base/prng.ts";
 import { MemoryStore } from "#/test/support/storage/memory-store.ts";
-import type { RowStore, StoreOperation, StoreRange, StoreScan } from "#/server/storage/backend/store.ts";
+import type { RowStore, StoreOperation, StoreScan } from "#/server/storage/backend/store.ts";
 import type { Disk } from "#/server/lib/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
+import type { StoreRange } from "#/server/storage/backend/buckets.ts";
 
 /**
  * The file in a store's folder that holds the store's ID. The rows are kept in memory under that ID, so the folder can

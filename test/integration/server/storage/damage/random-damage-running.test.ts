@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { seededRandom } from "#/server/lib/base/prng.ts";
@@ -42,17 +42,18 @@ test("a changed balance is never read, saved or made permanent", async ({ onTest
 });
 
 test.for(Array.from({ length: RUNS }, (_, run) => run))(
-  `a running member gives the right answer or an error after a random byte has changed (seed ${TEST_SEED}, run %i)`,
+  `a running member gives the right answer or an error after random damage (seed ${TEST_SEED}, run %i)`,
   async (run, { onTestFinished, annotate }) => {
     const member = await copyOfOriginal();
     onTestFinished(() => member.cluster.destroy());
-    const context = changeRandomByte(seededRandom(TEST_SEED * 100_003 + run), member.server.dataDir);
+    const context = damageRandomFile(seededRandom(TEST_SEED * 100_003 + run), member.server.dataDir);
     const answers = await exercise(member);
     const failed = Object.keys(answers).filter((name) => answers[name] === FAILED);
     await annotate(`${context}: ${failed.length} failed`);
     const wrong = Object.keys(answers).filter((name) => ![FAILED, expected[name]].includes(answers[name]));
     expect(wrong, context).toEqual([]);
     if (member.server.isRunning) return;
+    expect(context, "no damage to a record ends the process").not.toContain(".val");
     await member.restartIfAborted();
     expect(member.error, context).toContain("--salvage");
   },
@@ -90,13 +91,24 @@ async function copyOfOriginal() {
   return member;
 }
 
-function changeRandomByte(random, dataDir) {
+/** Changes a byte of a table. A value file may also lose a page or its end, or get the contents of another file. */
+function damageRandomFile(random, dataDir) {
   const files = filesEndingWith(dataDir, [".ldb", ".ldb", ".val"][random.below(3)]);
   const file = files[random.below(files.length)];
   const contents = readFileSync(file);
   // A table ends with the rows of the small buckets, its filter and its index.
   const span = random.below(3) === 0 ? Math.min(contents.length, 1500) : contents.length;
   const offset = contents.length - 1 - random.below(span);
+  const how = file.endsWith(".val") ? ["change", "zero a page", "truncate", "swap"][random.below(4)] : "change";
+  if (how === "zero a page")
+    overwrite(
+      file,
+      offset - (offset % 4096),
+      new Uint8Array(Math.min(4096, contents.length - offset + (offset % 4096))),
+    );
+  if (how === "truncate") truncateSync(file, offset);
+  if (how === "swap") writeFileSync(file, readFileSync(filesEndingWith(dataDir, ".ldb")[0]));
+  if (how !== "change") return `${how} at ${offset} of ${basename(file)}`;
   const change = random.below(2) === 0 ? 1 << random.below(8) : 1 + random.below(255);
   overwrite(file, offset, Uint8Array.of(contents[offset] ^ change));
   return `${basename(file)} at ${offset} of ${contents.length}, XOR ${change}`;

@@ -8,18 +8,15 @@ test.each([
   ["garbage of half the live data", [100, 50, 50], {}, 0],
   ["slightly more garbage than that, by a quarter", [96, 50, 50], {}, 26],
   ["much more garbage than that, down to the limit", [30, 30], {}, 110],
-  ["garbage of half the live data, counting the rows", [30, 30], { rowStoreBytes: 220 }, 0],
   ["garbage up to the minimum", [0], { minGarbageBytes: 100 }, 0],
   ["garbage above the minimum", [0], { minGarbageBytes: 99 }, 25],
   ["garbage up to the free space", [100, 60], { freeBytes: 40 }, 0],
   ["garbage above the free space, despite the minimum", [100, 60], { freeBytes: 39, minGarbageBytes: 100 }, 10],
   ["a file of which a quarter is live", [100, 100, 90, 25], {}, 75],
   ["a file of which more is live", [100, 100, 90, 26], {}, 0],
-  ["a cheap file with garbage of half the rows", [100, 25], { rowStoreBytes: 150 }, 0],
-  ["a cheap file with more garbage than that", [100, 25], { rowStoreBytes: 149 }, 75],
 ])("the garbage that is due: %s", (_, live, sizes, expected) => {
-  const defaults = { rowStoreBytes: 0, freeBytes: Infinity, minGarbageBytes: 0 };
-  expect(garbageToCollect(filesWith(live), { ...defaults, ...sizes })).toBe(expected);
+  const { freeBytes = Infinity, minGarbageBytes = 0 } = sizes;
+  expect(garbageToCollect(filesWith(live), freeBytes, minGarbageBytes)).toBe(expected);
 });
 
 test.each([
