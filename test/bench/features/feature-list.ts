@@ -16,6 +16,8 @@ const WATCHERS = { input: [5, 50, "connections"] } as const;
 const BATCH = { input: [10, 100, "keys"] } as const;
 const HISTORY = { needsHistory: true } as const;
 const TOOL = { ...HISTORY, targets: { millis: 1.3, cpuMillis: 1.25 } } as const;
+const BULK = { ...HISTORY, targets: { cpuMillis: 0.8 } } as const;
+const UNCACHED = { isUncached: true, targets: { cpuMillis: 0.6 } } as const;
 const ALONE = { hasNoPeer: true } as const;
 const TLS = { hasTls: true } as const;
 const RECONNECTING = { ...TLS, input: [1, 10, "keys"], targets: { cpuMillis: 1 } } as const;
@@ -25,7 +27,7 @@ const READS = [
   extra("saturating lists", driverLoad("list"), MANY, [2000, 300], {
     ...LISTED,
     reportsMemory: true,
-    targets: { anonymousMib: 1.5 },
+    targets: { anonymousMib: 1.3 },
   }),
   core("get", driverLoad("get"), MANY, [5000, 8000]),
   core("list", driverLoad("list"), FEW, [1500, 200], LISTED),
@@ -55,15 +57,15 @@ const READS = [
 /** These need the same history on every server, so they come before the concurrent writes. */
 const ON_HISTORY = [
   core("list at an old revision", driverLoad("list-old"), ONE, [50, 2], HISTORY),
-  core("watch that replays history", driverLoad("replay"), ONE, [2, 1], { ...HISTORY, targets: { millis: 1 } }),
-  core("HashKV", driverLoad("hash"), ONE, [30, 2], { ...HISTORY, targets: { millis: 4 } }),
-  core("snapshot", driverLoad("snapshot"), ONE, [10, 1], { ...HISTORY, targets: { millis: 1 } }),
+  core("watch that replays history", driverLoad("replay"), ONE, [2, 1], BULK),
+  core("HashKV", driverLoad("hash"), ONE, [30, 2], { ...HISTORY, targets: { cpuMillis: 0.5 } }),
+  core("snapshot", driverLoad("snapshot"), ONE, [10, 1], BULK),
   core("etcdutl snapshot status", statusLoad, ONE, [2, 1], TOOL),
   core("etcdutl hashkv", hashLoad, ONE, [2, 1], TOOL),
-  core("etcdutl snapshot restore", restoreLoad, ONE, [1, 1], TOOL),
+  core("etcdutl snapshot restore", restoreLoad, ONE, [1, 1], { ...HISTORY, targets: { cpuMillis: 2 } }),
   extra("backup Job", backupLoad, ONE, [1, 1], { ...HISTORY, ...ALONE }),
   extra("restore Job", restoreJobLoad, ONE, [1, 1], { ...HISTORY, ...ALONE }),
-  core("physical compaction", driverLoad("compact"), ONE, [1, 1], HISTORY),
+  core("physical compaction", driverLoad("compact"), ONE, [1, 1], BULK),
 ];
 
 const WRITES = [
@@ -121,6 +123,13 @@ const DELETES = [
   core("delete of all keys", driverLoad("delete-all"), ONE, [1, 1]),
 ];
 
+/** These have members of their own. */
+const WITHOUT_CACHE = [
+  extra("uncached list", driverLoad("list"), FEW, [1500, 400], { ...UNCACHED, ...LISTED }),
+  extra("uncached list of all keys", driverLoad("list-all"), ONE, [50, 2], UNCACHED),
+  extra("uncached list at an old revision", driverLoad("list-old"), ONE, [50, 2], { ...UNCACHED, ...HISTORY }),
+];
+
 /** These have a member of their own. */
 const UNDER_TLS = [
   extra("TLS list", driverLoad("list"), FEW, [1500, 200], { ...TLS, ...LISTED }),
@@ -138,6 +147,7 @@ export const FEATURES: readonly Feature[] = [
   PLUGIN,
   AUTHENTICATED,
   DELETES,
+  WITHOUT_CACHE,
   UNDER_TLS,
 ].flat();
 

@@ -20,6 +20,8 @@ export interface Feature {
   /** Whether every key must have been written twice. */
   readonly needsHistory?: boolean;
   readonly hasTls?: boolean;
+  /** Whether Kvorum runs without a value cache, so that it reads every record from its store. */
+  readonly isUncached?: boolean;
   /** Whether the large input counts toward the mean of the core features. */
   readonly isCore?: boolean;
   /** Whether only Kvorum has the feature. */

@@ -7,8 +7,7 @@ import { checkMeasured, type Sample } from "../shared/summary.ts";
 import { formatNumber, markdownTable } from "../shared/table.ts";
 import { readOptions, type Options } from "./options.ts";
 import { featureReport } from "./report.ts";
-import { LARGE_STORE_KEYS, runRound, SMALL_STORE_KEYS } from "./run-round.ts";
-import { VALUE_BYTES } from "./testbed.ts";
+import { runRound, SMALL_STORE_KEYS } from "./run-round.ts";
 
 /** Runs `npm run bench -- features`. */
 export async function features(command: Command, verdicts: Verdicts): Promise<void> {
@@ -38,10 +37,10 @@ export async function features(command: Command, verdicts: Verdicts): Promise<vo
   console.log(writeResults(options.out, "features", text, { setup: Object.fromEntries(setup), samples }));
 }
 
-function describeWorkload({ rounds, seed }: Options): Setup {
-  const keys = `${formatNumber(SMALL_STORE_KEYS)} keys for a small input and ${formatNumber(LARGE_STORE_KEYS)} for a large one`;
+function describeWorkload({ rounds, seed, keys: largeKeys, valueBytes }: Options): Setup {
+  const keys = `${formatNumber(SMALL_STORE_KEYS)} keys for a small input and ${formatNumber(largeKeys)} for a large one`;
   return [
-    ["Store", `${keys}, with values of ${String(VALUE_BYTES)} bytes on average`],
+    ["Store", `${keys}, with values of ${String(valueBytes)} bytes on average`],
     ["Seed", String(seed)],
     ["Rounds", rounds === 1 ? "1" : `${String(rounds)}, as medians with the range of their ratios`],
   ];

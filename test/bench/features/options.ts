@@ -15,10 +15,13 @@ interface Values extends shared.ComparisonValues {
   readonly rounds: number;
   readonly seed: number;
   readonly repeat: number;
+  readonly keys: number;
+  readonly valueBytes: number;
   readonly only?: RegExp;
 }
 
-export interface Options extends shared.ComparisonOptions, Pick<Values, "rounds" | "seed" | "repeat"> {
+export interface Options
+  extends shared.ComparisonOptions, Pick<Values, "rounds" | "seed" | "repeat" | "keys" | "valueBytes"> {
   readonly rows: readonly Row[];
 }
 
@@ -34,6 +37,8 @@ export function featuresCommand(): Command {
         .patternOption("only the rows that match, as in '^(HashKV|snapshot), large'; writes nothing without --out")
         .implies({ out: NO_FOLDER }),
     )
+    .addOption(countOption("--keys <n>", "keys in the store of the large rows", 100_000).implies({ out: NO_FOLDER }))
+    .addOption(countOption("--value-bytes <n>", "mean size of a value", 300).implies({ out: NO_FOLDER }))
     .addOption(countOption("--repeat <n>", "run each row this often and report the last run, as for a profile", 1))
     .addOption(shared.SERVER)
     .addOption(shared.FLAGS)

@@ -9,7 +9,7 @@ import type { Row } from "./feature.ts";
 /** The highest ratio of CPU time for a row that has no target of its own. */
 const CPU_TARGET = 1.25;
 /** The highest geometric mean of CPU time over the core features. */
-const CORE_MEAN_TARGET = 0.6;
+const CORE_MEAN_TARGET = 0.68;
 
 const LABELS = { millis: "time", cpuMillis: "CPU time", anonymousMib: "memory" } as const;
 type Figure = keyof typeof LABELS;

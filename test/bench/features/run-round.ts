@@ -6,25 +6,36 @@ import type { Row } from "./feature.ts";
 import { awaitFlush, measureRow } from "./measure-row.ts";
 import type { Options } from "./options.ts";
 import { Testbed } from "./testbed.ts";
+import { must } from "#/server/lib/base/assert.ts";
 
 export const SMALL_STORE_KEYS = 1000;
-export const LARGE_STORE_KEYS = 100_000;
+/** The flag that leaves a member no space for any record in its value cache. */
+const NO_CACHE = "--value-cache-bytes=1";
 
 /** Runs every row on every server. The order of the servers is reversed in every second round. */
 export async function runRound(
-  { rows, contenders, seed, repeat }: Options,
+  { rows, contenders, seed, repeat, keys, valueBytes }: Options,
   driverProgram: string,
   round: number,
   onSample: (sample: Sample) => void,
 ): Promise<void> {
   const servers = round % 2 === 1 ? contenders : contenders.toReversed();
-  const rowsByMember = Map.groupBy(rows, ({ feature, size }) => (feature.hasTls === true ? "tls" : size));
-  for (const [kind, memberRows] of rowsByMember) {
+  const rowsByMember = Map.groupBy(rows, ({ feature, size }) =>
+    feature.hasTls === true ? "tls" : `${size} ${String(feature.isUncached)}`,
+  );
+  for (const memberRows of rowsByMember.values()) {
+    const {
+      feature: { hasTls = false, isUncached = false },
+      size,
+    } = must(memberRows[0]);
     await using cleanUp = new AsyncDisposableStack();
-    const store = { keys: kind === "large" ? LARGE_STORE_KEYS : SMALL_STORE_KEYS, hasTls: kind === "tls" };
+    const store = { keys: size === "large" && !hasTls ? keys : SMALL_STORE_KEYS, valueBytes, hasTls };
     const testbeds = await Promise.all(
       servers
         .filter((server) => memberRows.some((row) => runsOn(row, server)))
+        .map((server) =>
+          isUncached && server.binary.isKvorum ? { ...server, flags: [...server.flags, NO_CACHE] } : server,
+        )
         .map((server) => Testbed.start({ server, driverProgram, seed, ...store }, cleanUp)),
     );
     await Promise.all(testbeds.map(awaitFlush));

@@ -3,7 +3,7 @@ import { Client } from "#/server/client/client.ts";
 import { KeySpace } from "#/server/client/key-space.ts";
 import { seededRandom, type Random } from "#/server/lib/base/prng.ts";
 import type { Row } from "./feature.ts";
-import { VALUE_BYTES, type Testbed } from "./testbed.ts";
+import type { Testbed } from "./testbed.ts";
 
 const PUTS_PER_TRANSACTION = 100;
 
@@ -33,7 +33,9 @@ export async function seededKeys(testbed: Testbed, { name }: Row, count: number)
   const space = new KeySpace(client, prefix);
   const random = seededRandom(testbed.seed);
   const keys = Array.from({ length: count }, () => drawText(random, 16)).toSorted();
-  const entries = keys.map((key) => [key, drawText(random, VALUE_BYTES / 2 + random.below(VALUE_BYTES))] as const);
+  const entries = keys.map(
+    (key) => [key, drawText(random, (testbed.valueBytes >> 1) + random.below(testbed.valueBytes))] as const,
+  );
   const write = async (): Promise<number> => {
     let revision = 0;
     for (let first = 0; first < count; first += PUTS_PER_TRANSACTION) {

@@ -7,8 +7,6 @@ import { scratchFolder, startCluster, type Contender } from "../shared/contender
 import { DriverSession } from "../shared/driver-session.ts";
 import { driverTlsFlags, issueCertificate } from "../shared/mutual-tls.ts";
 
-/** The mean size of a value. */
-export const VALUE_BYTES = 300;
 const QUOTA_BYTES = 8 * 1024 ** 3;
 /** The message that each proxy logs when it is ready. */
 const READY_MESSAGES = { gateway: "ready to proxy client requests", "grpc-proxy": "started gRPC proxy" } as const;
@@ -28,6 +26,8 @@ export interface TestbedOptions {
   readonly driverProgram: string;
   readonly seed: number;
   readonly keys: number;
+  /** The mean size of a value. */
+  readonly valueBytes: number;
   readonly hasTls: boolean;
 }
 
@@ -36,6 +36,7 @@ export class Testbed {
   readonly server: Contender;
   readonly seed: number;
   readonly keys: number;
+  readonly valueBytes: number;
   readonly member: ClusterMember;
   readonly driver: DriverSession;
   readonly folder: string;
@@ -43,7 +44,7 @@ export class Testbed {
   readonly #prepared = new Map<string, Promise<unknown>>();
 
   private constructor(
-    { server, seed, keys }: TestbedOptions,
+    { server, seed, keys, valueBytes }: TestbedOptions,
     member: ClusterMember,
     driver: DriverSession,
     cleanUp: AsyncDisposableStack,
@@ -51,6 +52,7 @@ export class Testbed {
     this.server = server;
     this.seed = seed;
     this.keys = keys;
+    this.valueBytes = valueBytes;
     this.member = member;
     this.driver = driver;
     this.folder = scratchFolder(cleanUp);
@@ -65,7 +67,7 @@ export class Testbed {
     const member = cluster.member(0);
     // A member that is stopped with SIGTERM writes its profile, if it has one.
     cleanUp.defer(() => member.stop());
-    const flags = { endpoint: member.clientUrl, seed, keys, "value-bytes": VALUE_BYTES, ...driverTlsFlags(tls) };
+    const flags = { endpoint: member.clientUrl, seed, keys, "value-bytes": options.valueBytes, ...driverTlsFlags(tls) };
     const driver = cleanUp.use(new DriverSession(driverProgram, "features", flags));
     await driver.run("fill");
     return new Testbed(options, member, driver, cleanUp);

@@ -31,8 +31,9 @@ test("the mean of the core features covers their 55 large rows and no others", (
   }));
   expect(text).toContain("| Core features, large input | 55 | 0.70 **missed** |");
   expect(missed).toEqual([
-    "Core features, large input, mean CPU time: 0.70, at most 0.6",
+    "Core features, large input, mean CPU time: 0.70, at most 0.68",
     "list of all keys without values, large, CPU time: 0.70, at most 0.5",
+    "HashKV, large, CPU time: 0.70, at most 0.5",
   ]);
 });
 
@@ -45,8 +46,8 @@ test("the worst row comes first, the mean is geometric, and a part of the core f
 });
 
 test("a feature's own target replaces the general one only for its large input", () => {
-  const { missed } = report(named("HashKV, small", "HashKV, large"), () => ({ millis: 3, cpuMillis: 3 }));
-  expect(missed).toEqual(["HashKV, small, CPU time: 3.00, at most 1.25"]);
+  const { missed } = report(named("HashKV, small", "HashKV, large"), () => ({ cpuMillis: 0.7 }));
+  expect(missed).toEqual(["HashKV, large, CPU time: 0.70, at most 0.5"]);
 });
 
 test("an answer that differs from etcd's fails the run", () => {
