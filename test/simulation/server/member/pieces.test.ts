@@ -81,7 +81,7 @@ async function runSeed(seed, expected) {
   const step = (mayCrash) => {
     for (const { resume } of clients) resume();
     if (!victim.isAlive && random.below(40) === 0) victim.start();
-    if (!mayCrash || !victim.node?.machine.mvcc.hasUnfinishedRevision || random.below(12) > 0) return;
+    if (!mayCrash || !victim.node?.machine.mvcc.hasUnfinishedRevision || random.below(6) > 0) return;
     crashes++;
     victim[random.below(2) === 0 ? "kill" : "cutPower"]();
   };
