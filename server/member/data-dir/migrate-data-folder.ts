@@ -22,6 +22,9 @@ const STANDBY_FORMAT = 3;
 /** The folder in `member/snap` in which the new store is built. An older release removes it at its start. */
 const STAGING_NAME = "store-migrating";
 
+/** A record and its pointer take a few bytes more than the old row. */
+const ROW_GROWTH = 1.1;
+
 /** An open store, and its folder. */
 type OpenedStore = Pick<Replica, "store" | "storeFolder">;
 
@@ -82,14 +85,14 @@ async function replaceStore(disk: Disk, folder: DataFolder, from: string, stagin
 
 /** Returns the free space that a migration needs at most. It copies everything but the value files. */
 export async function migrationBytes(disk: Disk, path: string): Promise<number> {
-  let bytes = SPACE_MARGIN_BYTES;
+  let bytes = 0;
   for (const name of await disk.list(path)) {
     if (!/\.(ldb|log)$/.test(name)) continue;
     // A running member may delete the file at any time.
     const file = await disk.open(join(path, name), "read").catch(() => undefined);
     bytes += (await file?.size().finally(() => file.close())) ?? 0;
   }
-  return bytes;
+  return bytes * ROW_GROWTH + SPACE_MARGIN_BYTES;
 }
 
 /** Returns the error for a migration that lacks the space for this many bytes. */

@@ -80,7 +80,6 @@ export async function migrateStore(
 ): Promise<void> {
   const files = (await FileTable.load(old.rows)).files.filter(({ sizeBytes }) => sizeBytes > 0);
   let progress = (await readProgress(target)) ?? (await begin(old, target, files, options));
-  const linkedBytes = files.reduce((sum, { liveBytes }) => sum + liveBytes, 0);
   const { writer, table } = await openComponents(target, options);
   const requireSpace = async (bytes: number): Promise<void> => {
     if (!(await target.hasFreeSpace(bytes))) throw new DiskError("write", options.folder, noSpaceError());
@@ -97,9 +96,12 @@ export async function migrateStore(
     hooks.onProgress(bytes);
   };
   try {
-    const copiedBytes = table.sizeBytes - files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    await requireSpace(hooks.recordBytes - linkedBytes - copiedBytes);
-    await writer.seal(new Set(files.map(({ number }) => number)));
+    const shared = new Set(files.map(({ number }) => number));
+    const sharedBytes = (list: readonly ValueFile[]): number =>
+      list.reduce((sum, { number, liveBytes }) => sum + (shared.has(number) ? liveBytes : 0), 0);
+    // The remaining records in shared files need no space.
+    await requireSpace(hooks.recordBytes - bytes - (sharedBytes(files) - sharedBytes(table.files)));
+    await writer.seal(shared);
     for await (const rows of remainingRows(old, bytesOf(progress.from), hooks)) {
       for (const row of rows) {
         batch.push(row);
@@ -107,7 +109,7 @@ export async function migrateStore(
         if (row.key[0] === KEY_PREFIX) bytes += row.key.length - 1 + (row.pointer?.length ?? row.value?.length ?? 0);
       }
       const last = rows.at(-1);
-      if (last && (last.value || last.pointer) && batchBytes >= BATCH_CHUNKS * options.limits.chunkBytes)
+      if (last && last.key !== SAVED_INDEX_KEY && batchBytes >= BATCH_CHUNKS * options.limits.chunkBytes)
         await writeBatch(keyAfter(last.key));
     }
     await writeBatch(must(ALL_BUCKETS.to));

@@ -77,11 +77,8 @@ export async function unpackPointerRows(copy: RowStore, folder: string, found: C
 
 /** The bucket `key` has no rows in LevelDB, so a damaged block that spans it has held no record. */
 function withoutRecords(rows: DamagedRows): readonly DamagedRows[] {
-  const end = must(RECORDS.to);
-  return [
-    ...(compareBytes(rows.first, RECORDS.from) < 0
-      ? [compareBytes(rows.last, RECORDS.from) < 0 ? rows : { ...rows, last: RECORDS.from }]
-      : []),
-    ...(compareBytes(rows.last, end) > 0 ? [compareBytes(rows.first, end) > 0 ? rows : { ...rows, first: end }] : []),
-  ];
+  const [start, end] = [RECORDS.from, must(RECORDS.to)];
+  const before = compareBytes(rows.last, start) < 0 ? rows : { ...rows, last: start };
+  const after = compareBytes(rows.first, end) > 0 ? rows : { ...rows, first: end };
+  return [before, after].filter(({ first, last }) => compareBytes(first, last) <= 0);
 }

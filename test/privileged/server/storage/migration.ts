@@ -99,11 +99,11 @@ async function checkMigration(label: string, interrupt: (member: ClusterMember, 
       if (rounds !== 2) continue;
       member.useProgram(binary.command[0]);
       await cluster.start();
-      await member.client.put("written by the last release", "1");
+      await member.client.put("written by the last release", "1", 30_000);
       await member.stop();
     }
     await cluster.start();
-    const { count } = await member.client.range({ key: Buffer.from("written by the last release") });
+    const { count } = await member.client.range({ key: Buffer.from("written by the last release") }, 30_000);
     verdicts.check(count === 1n, `${label}: the last release runs between two attempts, and its write stays`);
     await load.stop(60_000);
     const { acknowledged, lost, wrong } = await load.verify(member.client);

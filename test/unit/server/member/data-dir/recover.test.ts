@@ -321,7 +321,7 @@ describe("a data directory of an older format", () => {
   test("stays as it is on a full disk, and is migrated by a start that has the space", async () => {
     const { host, oldStore } = await hostOfFormat(4);
     host.isDiskFull = true;
-    await expect(host.recover()).rejects.toThrow(/needs up to 65 MiB of free space: .* The data is unchanged/);
+    await expect(host.recover()).rejects.toThrow(/needs up to 64 MiB of free space: .* The data is unchanged/);
     expect([await host.format(), await host.stores()]).toEqual(["4\n", [oldStore]]);
     host.isDiskFull = false;
     await host.recover();
