@@ -82,6 +82,11 @@ async function checkMigration(label: string, interrupt: (member: ClusterMember, 
   });
   const member = cluster.member(0);
   const load = new WriteLoad({ endpoints: () => [member.client], perSecond: 100, prefix: "load", valueBytes: 100 });
+  const serve = async () => {
+    await cluster.start();
+    // The load's failed calls leave the client in its backoff.
+    await waitUntil("the client reconnects", () => member.client.status().catch(() => undefined));
+  };
   try {
     mount(member, DISK_MIB);
     await cluster.start();
@@ -98,11 +103,11 @@ async function checkMigration(label: string, interrupt: (member: ClusterMember, 
       await interrupt(member, rounds);
       if (rounds !== 2) continue;
       member.useProgram(binary.command[0]);
-      await cluster.start();
+      await serve();
       await member.client.put("written by the last release", "1", 30_000);
       await member.stop();
     }
-    await cluster.start();
+    await serve();
     const { count } = await member.client.range({ key: Buffer.from("written by the last release") }, 30_000);
     verdicts.check(count === 1n, `${label}: the last release runs between two attempts, and its write stays`);
     await load.stop(60_000);

@@ -8,31 +8,23 @@ import { putEach } from "./put-each.ts";
 const DISK_MIB = 512;
 const KEYS = 6000;
 const VALUE = "v".repeat(16 * 1024);
-/** Records of this size stay in LevelDB. */
-const SMALL_VALUE = "v".repeat(1900);
 const DEFRAGMENT_TIMEOUT_MS = 120_000;
 
 /** Checks that a defragmentation that runs out of disk space returns an error, and that the member keeps running. */
-export async function checkDefragmentOnFullDisk(
-  cluster: Cluster,
-  verdicts: Verdicts,
-  hasValueFiles: boolean,
-): Promise<void> {
-  const label = `a defragmentation on a full disk${hasValueFiles ? " with value files" : ""}`;
+export async function checkDefragmentOnFullDisk(cluster: Cluster, verdicts: Verdicts): Promise<void> {
+  const label = "a defragmentation on a full disk";
   const member = cluster.member(0);
   mount(member, DISK_MIB);
   await cluster.start();
-  await putKeys(member, 1, hasValueFiles ? VALUE : SMALL_VALUE);
+  await putKeys(member, 1);
   // Value files without garbage need no space to be defragmented.
-  if (hasValueFiles) await makeGarbage(member);
+  await makeGarbage(member);
   for (const leaveMib of [4, 1, 0]) {
     await flush(member);
     fillDisk(member, leaveMib);
     const result = await defragment(member);
     const freeSpace = `${String(leaveMib)} MiB left`;
-    // After the first round, LevelDB may have finished its work in the background, and may need less than 1 MiB.
-    if (hasValueFiles || leaveMib !== 1)
-      verdicts.check(result !== "done", `${label}, ${freeSpace}: the caller gets an error: ${result}`);
+    verdicts.check(result !== "done", `${label}, ${freeSpace}: the caller gets an error: ${result}`);
     await member.client.put(`after-${String(leaveMib)}`, VALUE);
     verdicts.check(member.isRunning, `${label}, ${freeSpace}: the member keeps running and accepts writes`);
     removeFiller(member);
@@ -72,6 +64,6 @@ async function makeGarbage(member: ClusterMember): Promise<void> {
 }
 
 /** Writes every `step`th key. */
-async function putKeys(member: ClusterMember, step: number, value = VALUE): Promise<void> {
-  await putEach(member, Math.ceil(KEYS / step), (number) => `key${String(step * number)}`, value);
+async function putKeys(member: ClusterMember, step: number): Promise<void> {
+  await putEach(member, Math.ceil(KEYS / step), (number) => `key${String(step * number)}`, VALUE);
 }

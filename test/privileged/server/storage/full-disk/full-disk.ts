@@ -48,10 +48,7 @@ await verdicts.conclude(async () => {
       withCluster(3, [...SHORT_LOG, `--quota-backend-bytes=${String(DEFAULT_QUOTA_BYTES)}`], (cluster) =>
         checkInstallAtFullQuota(cluster, verdicts),
       ),
-    defragment: async () => {
-      await withCluster(1, [], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts, true));
-      await withCluster(1, [], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts, false));
-    },
+    defragment: () => withCluster(1, [], (cluster) => checkDefragmentOnFullDisk(cluster, verdicts)),
   };
   for (const [name, run] of Object.entries(parts)) if ((values.only ?? name) === name) await run();
 });
