@@ -22,6 +22,8 @@ import type { SampleKind } from "./sample.ts";
 export const SAMPLE_KINDS: Readonly<Record<string, SampleKind>> = {
   stopped,
   "stopped-without-value-files": { check: stopped.check },
+  // A member of format 4 was killed while it added checksums to the rows of format 1.
+  "half-migrated": { check: stopped.check },
   crashed,
   "crashed-in-large-entry": crashedInLargeEntry,
   "separate-wal": separateWal,

@@ -29,6 +29,7 @@ test.each([
   ["e35f926d", "committed-conversion-to-etcd", "m0/data/proxy", { format: 1 }],
   ["e8db7215", "stopped", "data/member/format", 4],
   ["e8db7215", "crashed", "data/member/format", 4],
+  ["e8db7215", "half-migrated", "data/member/format", 4],
   ["e8db7215", "half-converted-to-kvorum", "m0/data/proxy", { format: 2 }],
   ["e8db7215", "committed-conversion-to-etcd", "m0/data/proxy", { format: 2 }],
   ["e8db7215", "descent", "heir/ns/x/uid/nightly/manifest.json", { formatVersion: 1, ancestors: [{}] }],
