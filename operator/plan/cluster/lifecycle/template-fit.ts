@@ -89,7 +89,7 @@ function migrationTooLarge(observation: Observation, { migratingPods = [] }: Mem
     if (neededBytes <= volumeFreeBytes || claimAt(observation, ordinal)?.expansion?.stage === "FileSystemPending")
       continue;
     const sizes = `needs up to ${sizeText(neededBytes)} of free space, and its volume has ${sizeText(volumeFreeBytes)}`;
-    return `the new image migrates the data of ${name}, which ${sizes}: increase spec.storage.size, or compact and defragment`;
+    return `the new image may migrate the data of ${name}, which ${sizes}: increase spec.storage.size, or compact and defragment`;
   }
   return undefined;
 }
