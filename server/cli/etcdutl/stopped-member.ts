@@ -1,7 +1,9 @@
 import { join } from "node:path";
 import type { Store } from "../../storage/backend/store.ts";
 import { readFormat } from "../../member/data-dir/format-file.ts";
-import { newestStoreFolder } from "../../member/data-dir/store/store-folders.ts";
+import { findStoppedMember } from "../../member/data-dir/stopped-member/stopped-member.ts";
+import { canReplayAfter } from "../../member/data-dir/safeguards/can-replay.ts";
+import { trimIfCopied } from "../../storage/store/trim-copied-log.ts";
 import { openDiskStore } from "../../storage/store/open-store.ts";
 import { nodeClock } from "../../lib/system/node-clock.ts";
 import { nodeDisk } from "../../storage/disk/node-disk.ts";
@@ -45,12 +47,13 @@ export async function withStoppedMember<T>(
     // Check only the format version, and not whether etcd has also written to this directory. The store is still usable
     // in that case, and restoring from it is the remedy.
     await readFormat(nodeDisk, folder);
-    const path = await newestStoreFolder(nodeDisk, folder);
-    if (path === undefined)
+    const member = await findStoppedMember(nodeDisk, dataDir);
+    if (!member)
       throw new CommandError(
         `data directory ${dataDir} contains no store, because no member has run on it: check the path`,
       );
-    const store = await openDiskStore(path);
+    await trimIfCopied(member.storeFolder, (index) => canReplayAfter(nodeDisk, member.folder, index));
+    const store = await openDiskStore(member.storeFolder);
     try {
       // This also covers a command that is interrupted.
       await returnFiles(folder);

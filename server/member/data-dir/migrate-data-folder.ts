@@ -62,7 +62,7 @@ export async function migrateDataFolder(
   } catch (cause) {
     await disk.remove(staging);
     throw cause instanceof DiskError && cause.isFull
-      ? lackOfSpaceError(folder, await migrationBytes(disk, from), cause)
+      ? lackOfSpaceError(folder, await migrationBytes(disk, from), await readFormat(disk, folder), cause)
       : cause;
   }
   await store.close();
@@ -90,17 +90,21 @@ export async function migrationBytes(disk: Disk, path: string): Promise<number> 
     if (!/\.(ldb|log)$/.test(name)) continue;
     // A running member may delete the file at any time.
     const file = await disk.open(join(path, name), "read").catch(() => undefined);
-    bytes += (await file?.size().finally(() => file.close())) ?? 0;
+    try {
+      bytes += (await file?.size()) ?? 0;
+    } finally {
+      await file?.close();
+    }
   }
   return bytes * ROW_GROWTH + SPACE_MARGIN_BYTES;
 }
 
 /** Returns the error for a migration that lacks the space for this many bytes. */
-export function lackOfSpaceError(folder: DataFolder, bytes: number, cause?: DiskError): Error {
+export function lackOfSpaceError(folder: DataFolder, bytes: number, format: number, cause?: DiskError): Error {
+  const wayBack = format < DATA_FORMAT ? ", so the previous release can still run on it" : "";
   return new DataFolderError(
     `data directory ${folder.root}: the migration to format ${String(DATA_FORMAT)} needs up to ${formatSpace(bytes)} of ` +
-      "free space: free up space or enlarge the volume, and start again. The data is unchanged, so the previous " +
-      "release can still run on it",
+      `free space: free up space or enlarge the volume, and start again. The data is unchanged${wayBack}`,
     { cause },
   );
 }

@@ -106,6 +106,7 @@ async function restart(options: RecoverOptions, verdict: Resumable): Promise<Rec
   await syncDirectoryEntries(disk, folder);
   const logIdentity = verdict.log.identity ?? newLogIdentity(verdict.log.contents, options.random);
   const storeInfo = verdict.store ?? { folder: storeFolder(folder, 0), identity: undefined, indexInName: 0 };
+  if (verdict.store) await options.prepareStore?.(storeInfo.folder);
   let store = verdict.store
     ? await options.openStore(storeInfo.folder)
     : await makeStore(options, storeInfo.folder, logIdentity);

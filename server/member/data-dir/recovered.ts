@@ -24,6 +24,8 @@ export interface RecoverOptions {
   readonly folder: DataFolder;
   readonly walSegmentBytes?: number | undefined;
   readonly openStore: OpenStore;
+  /** Called with the folder of an existing store, before a restart opens it. */
+  readonly prepareStore?: ((folder: string) => Promise<void>) | undefined;
   /** Called with the bytes of each batch of rows that a restart loads from the store. */
   readonly onLoaded?: (bytes: number) => void;
   /** Called with the progress of a migration from an older format. */

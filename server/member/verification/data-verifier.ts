@@ -17,7 +17,7 @@ import { onFileChange } from "./on-file-change.ts";
 import { VerificationFile } from "./verification-file.ts";
 import { WalWatch } from "./wal-watch.ts";
 
-/** The background rate reads 100 GB in 2.2 days. Records that are in their rows are read twice, in 4.4 days. */
+/** The background rate reads 100 GB in 2.2 days. */
 const BACKGROUND_BYTES_PER_MS = (512 * 1024) / 1000;
 /** The rate of a pass that is urgent. Every pass also pauses for at least as long as it works. */
 const URGENT_BYTES_PER_MS = (128 * 1024 * 1024) / 1000;

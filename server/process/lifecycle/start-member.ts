@@ -39,6 +39,10 @@ import { slowApplyFields } from "../../api/services/telemetry/slow-apply-fields.
 import { swappedDataAdvice } from "./swapped-data.ts";
 import type { DataVerifier } from "../../member/verification/data-verifier.ts";
 import { standaloneLocks } from "./lock-folder.ts";
+import { canReplayAfter } from "../../member/data-dir/safeguards/can-replay.ts";
+import type { RecoverOptions } from "../../member/data-dir/recovered.ts";
+import type { MemberStoreOptions } from "../../storage/leveldb/leveldown-store.ts";
+import { trimIfCopied } from "../../storage/store/trim-copied-log.ts";
 import { conversionProgress } from "./conversion/conversion-progress.ts";
 import { extendStartTimeout } from "./notify-ready.ts";
 
@@ -124,8 +128,7 @@ export async function startMember({
       knownDamage: verifier,
       random: cryptoRandom,
       sameUrls,
-      onMigrated: conversionProgress(logger, () => extendStartTimeout(logger)),
-      openStore: memberStoreOpener(folder.snapshots, { reservedSpace, onUnreadable, logger, ...storeOverrides() }),
+      ...storeAccess(folder, { reservedSpace, onUnreadable, logger }),
       lock: supervision?.lock ?? standaloneLocks(folder, logger),
       beforeParticipating: supervision?.beforeParticipating,
       archivedRevision: supervision?.archivedRevision,
@@ -146,6 +149,18 @@ export async function startMember({
   reservedSpace.reserve();
   lossWatch = new LossWatch({ folder, node, clock, logger, onLoss: (damage) => verifier.onLoss(damage) });
   return node;
+}
+
+function storeAccess(
+  folder: DataFolder,
+  member: MemberStoreOptions,
+): Pick<RecoverOptions, "prepareStore" | "openStore" | "onMigrated"> {
+  const { logger } = member;
+  return {
+    prepareStore: (store) => trimIfCopied(store, (index) => canReplayAfter(nodeDisk, folder, index)),
+    openStore: memberStoreOpener(folder.snapshots, { ...member, ...storeOverrides() }),
+    onMigrated: conversionProgress(logger, () => extendStartTimeout(logger), "migration"),
+  };
 }
 
 function reservedFolders({ walDir }: Config, { member, wal }: DataFolder): readonly string[] {

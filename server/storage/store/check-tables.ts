@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { DamageError } from "../../lib/ports/damage-error.ts";
 import { fileSize } from "../disk/file-stats.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import type { Manifest, TableFile } from "../leveldb/leveldb-manifest.ts";
+import { readManifest, type Manifest, type TableFile } from "../leveldb/leveldb-manifest.ts";
 import { findDamagedBlocks, isDisordered, newestTables, rejectDamagedTables } from "../leveldb/leveldown-damage.ts";
 import { compareBytes } from "../../lib/base/bytes.ts";
 import type { DamagedRows } from "../backend/damaged-rows.ts";
@@ -27,12 +27,11 @@ export async function checkForTool(folder: string, manifest: Manifest, tables: r
  * would do so after every start, without naming the file.
  */
 export async function checkForMember(folder: string, manifest: Manifest): Promise<void> {
-  const inUse = join(folder, IN_USE_FILE);
-  const suspects = (await nodeDisk.exists(inUse)) ? [...newestTables(manifest)] : [];
+  const suspects = (await wasLeftOpen(folder)) ? [...newestTables(manifest)] : [];
   for (const table of manifest.tables) if ((await fileSize(table.path)) < table.sizeBytes) suspects.unshift(table);
   await rejectDamagedTables(suspects, isDisordered);
   // LevelDB may abort as soon as it opens. The member must start even if the disk is full.
-  await writeFile(inUse, "").catch(() => undefined);
+  await writeFile(join(folder, IN_USE_FILE), "").catch(() => undefined);
 }
 
 /**
@@ -52,6 +51,22 @@ export async function checkUncheckedRows(folder: string, manifest: Manifest): Pr
     if (!table || (await findDamagedBlocks(table)).length > 0) damaged.push(rows);
   }
   return damaged;
+}
+
+/**
+ * A migration reads every row, so it must not begin if one of them would abort LevelDB. The store may be open, and LevelDB
+ * may replace a table meanwhile.
+ */
+export async function checkForMigration(folder: string): Promise<void> {
+  for (const table of (await readManifest(folder)).tables) {
+    const found = (await findDamagedBlocks(table)).find(isDisordered);
+    if (found && (await nodeDisk.exists(table.path))) throw new DamageError("open", found.damage);
+  }
+}
+
+/** Checks whether a member has the store open, or had when it crashed or was copied. */
+export function wasLeftOpen(folder: string): Promise<boolean> {
+  return nodeDisk.exists(join(folder, IN_USE_FILE));
 }
 
 /** Records that a member has closed the store cleanly. */

@@ -17,7 +17,7 @@ import { unlessUnreadable } from "../../lib/ports/damage-error.ts";
 import { shareWith } from "../disk/copy-file.ts";
 import { canContinue, migrateStore } from "../old-formats/migrate-store.ts";
 import { openOldStore } from "../old-formats/old-store.ts";
-import { markAsClosed } from "./check-tables.ts";
+import { checkForMigration, markAsClosed } from "./check-tables.ts";
 
 /** The cache holds one pointer row for this many bytes of memory, so it takes less than 2% of a small limit. */
 const MEMORY_PER_CACHED_ROW = 256 * 1024;
@@ -61,6 +61,7 @@ function valueFileOptions(folder: string, rangeReader: NodeRangeReader): ValueFi
 
 /** Starts over if the folder holds anything but an interrupted migration of the same data. */
 async function migrateFolder(old: OpenRows, from: string, to: string, hooks: MigrationHooks): Promise<void> {
+  await checkForMigration(from);
   let target = await openRows(to, {}).catch(unlessUnreadable);
   if (!target || target.isOldFormat || !(await canContinue(old.rows, target.rows).catch(unlessUnreadable))) {
     await target?.rows.close();

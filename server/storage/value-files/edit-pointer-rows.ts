@@ -90,12 +90,11 @@ function changesByRow(
     const position = findPointerRow(rows, must(sorted[from]).revision);
     const last = rows[position]?.last;
     let count = rows[position]?.count ?? 0;
-    for (
-      let change = sorted[to];
-      change && (!last || compareRecords(change.revision, last) <= 0);
-      change = sorted[++to]
-    )
-      count += change.pointer ? Number(change.isMove !== true) : -1;
+    for (; to < sorted.length; to++) {
+      const { revision, pointer, isMove } = sorted[to] as RecordChange;
+      if (last && compareRecords(revision, last) > 0) break;
+      count += pointer ? Number(isMove !== true) : -1;
+    }
     byRow.set(position, sorted.slice(from, to));
     for (const neighbor of [position - 1, position + 1])
       if ((rows[neighbor]?.count ?? Infinity) + count <= rowPointers) byRow.getOrInsert(neighbor, []);

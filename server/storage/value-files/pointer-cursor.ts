@@ -1,4 +1,5 @@
 import { must } from "../../lib/base/assert.ts";
+import { Fifo } from "../../lib/base/fifo.ts";
 import { DiskError } from "../../lib/ports/disk-error.ts";
 import { RECORDS, type StoreRange } from "../backend/buckets.ts";
 import { Pointers } from "../backend/pointers.ts";
@@ -25,7 +26,7 @@ export class PointerCursor {
   #nextRow = 0;
   #readRows = 1;
   /** The rows that have been read, and not returned completely. */
-  #ready: (readonly [PointerRow, RowContent])[] = [];
+  readonly #ready = new Fifo<readonly [PointerRow, RowContent]>();
 
   /** With `files`, it returns only the pointers to those value files. */
   constructor(directory: PointerDirectory, { from, to }: StoreRange, files?: ReadonlySet<number>) {
@@ -41,13 +42,14 @@ export class PointerCursor {
 
   /** The row that has made `next` fail. */
   get blockingRow(): PointerRow | undefined {
-    return this.#ready[0]?.[1] instanceof DiskError ? this.#ready[0][0] : undefined;
+    const [row, content] = this.#ready.peek() ?? [];
+    return content instanceof DiskError ? row : undefined;
   }
 
   seek(key: Uint8Array): void {
     this.#from = firstRecordFrom(key);
     this.#nextRow = findPointerRow(this.#rows, this.#from);
-    this.#ready = [];
+    this.#ready.clear();
   }
 
   /**
@@ -59,7 +61,7 @@ export class PointerCursor {
     const batch = new Pointers(Math.min(maxCount, Math.ceil(byteLimit / TYPICAL_RECORD_BYTES)));
     for (let bytes = 0; bytes < byteLimit && batch.count < maxCount;) {
       if (this.#ready.length === 0 && !(await this.#readMore())) break;
-      const [, content] = must(this.#ready[0]);
+      const [, content] = must(this.#ready.peek());
       if (content instanceof DiskError) {
         if (batch.count === 0) throw content;
         break;
@@ -72,7 +74,7 @@ export class PointerCursor {
         bytes += 1 + REVISION_BYTES + content.length(index);
       }
       if (index < end) this.#from = content.revision(index);
-      else this.#ready.shift();
+      else this.#ready.take();
     }
     return batch;
   }
@@ -84,7 +86,8 @@ export class PointerCursor {
       if (!this.#files || mayPointTo(row, this.#files)) rows.push(row);
     }
     this.#readRows = Math.min(2 * this.#readRows, MAX_READ_ROWS);
-    this.#ready = (await this.#directory.read(rows)).map((content, index) => [must(rows[index]), content]);
+    for (const [index, content] of (await this.#directory.read(rows)).entries())
+      this.#ready.push([must(rows[index]), content]);
     return rows.length > 0;
   }
 }

@@ -17,6 +17,7 @@ import type { DataFolder } from "../../../member/data-dir/data-folder.ts";
 import { checkDataFolder } from "../../../member/data-dir/prepare-data-folder.ts";
 import { inspectData } from "../../../member/data-dir/safeguards/inspect-data.ts";
 import { freeBytes } from "../../../storage/disk/free-space.ts";
+import { checkForMigration } from "../../../storage/store/check-tables.ts";
 import { nodeDisk } from "../../../storage/disk/node-disk.ts";
 import type { Logger } from "../../../lib/ports/logger.ts";
 import { createServiceAuth } from "../create-service-auth.ts";
@@ -63,7 +64,8 @@ async function* checkMigration(folder: DataFolder, store: string): AsyncGenerato
   if (format === DATA_FORMAT) return;
   yield `migration: from format ${String(format)} to ${String(DATA_FORMAT)}, which older releases cannot open`;
   const [needed, free] = [await migrationBytes(nodeDisk, store), await freeBytes(folder.snapshots)];
-  if (needed > free) throw lackOfSpaceError(folder, needed);
+  if (needed > free) throw lackOfSpaceError(folder, needed, format);
+  await checkForMigration(store);
   yield `space needed: ${formatSpace(needed)}`;
   yield `space free: ${formatSpace(free)}`;
 }

@@ -7,12 +7,13 @@ const REPORT_INTERVAL_MS = 2000;
 export function conversionProgress(
   logger: Logger,
   onReported?: () => void,
+  work: "conversion" | "migration" = "conversion",
 ): (bytes: number, databaseBytes: number) => void {
   let reportedMs = -Infinity;
   return (bytes, databaseBytes) => {
     if (nodeClock.monotonicMs() - reportedMs < REPORT_INTERVAL_MS) return;
     reportedMs = nodeClock.monotonicMs();
-    logger.info("conversion in progress", { "processed-bytes": bytes, "database-size-bytes": databaseBytes });
+    logger.info(`${work} in progress`, { "processed-bytes": bytes, "database-size-bytes": databaseBytes });
     onReported?.();
   };
 }

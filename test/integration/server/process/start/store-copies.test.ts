@@ -87,3 +87,28 @@ test("a copy whose value file is older than its log restores the state of that f
   expect(status, stderr).toBe(0);
   expect(await (await startBuiltMember(repositoryRoot, folder)).client.hashKv(0n)).toMatchObject({ hash });
 });
+
+test("a file backup whose value file is older than its log starts and restores with every write of its WAL", async () => {
+  const member = await startBuiltMember(repositoryRoot, tempFolder());
+  const putAndFlush = (key) => member.client.put(key, "value").then(() => member.client.hashKv(0n));
+  await putAndFlush("first");
+  const { size } = statSync(filesEndingWith(member.dataDir, ".val")[0]);
+  await putAndFlush("second");
+  const { hash } = await putAndFlush("third");
+  await member.kill();
+  const backUp = () => {
+    const folder = tempFolder();
+    execFileSync("cp", ["-a", member.dataDir, join(folder, "data")]);
+    truncateSync(filesEndingWith(folder, ".val")[0], size);
+    return folder;
+  };
+  const restored = restore(join(backUp(), "data"));
+  expect(restored.status, restored.stderr).toBe(0);
+  for (const folder of [backUp(), restored.folder])
+    expect(await (await startBuiltMember(repositoryRoot, folder)).client.hashKv(0n)).toMatchObject({ hash });
+
+  // Without the WAL, the later batches are all that tells a salvage what is lost.
+  const withoutWal = join(backUp(), "data");
+  rmSync(join(withoutWal, "member/wal"), { recursive: true });
+  expect(restore(withoutWal, "--skip-hash-check").stderr).toContain("--salvage");
+});

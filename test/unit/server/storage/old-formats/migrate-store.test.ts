@@ -91,6 +91,8 @@ async function migrate(old, machine, options = {}) {
   return progress;
 }
 
+const hasEnded = (work) => Promise.race([work.then(() => true), settle().then(() => false)]);
+
 describe.each(OLD_FORMATS)("a store %s", (_, format) => {
   test("gives a tool its records, and keeps its format under the tool's writes", async () => {
     const [old, machine] = [await oldStore(format), new StoreMachine()];
@@ -112,8 +114,7 @@ describe.each(OLD_FORMATS)("a store %s", (_, format) => {
       const machine = new StoreMachine();
       let remaining = calls;
       machine.beforeIo = () => (--remaining > 0 ? undefined : new Promise(() => {}));
-      void migrate(old, machine).then(() => (isFinished = true));
-      await settle();
+      isFinished = await hasEnded(migrate(old, machine));
       machine.beforeIo = () => undefined;
       machine.cutPower(random);
       expect(await canContinue(old.rows, (await machine.openRows()).rows)).toBe(true);
@@ -136,8 +137,7 @@ test("a migration ends although every attempt is killed after one batch", async 
     let batches = 0;
     machine.beforeIo = (operation, path) =>
       path === "rows" && operation === "write" && ++batches > 1 ? new Promise(() => {}) : undefined;
-    void migrate(old, machine).then(() => (isFinished = true));
-    await settle();
+    isFinished = await hasEnded(migrate(old, machine));
   }
   machine.beforeIo = () => undefined;
   expect([attempts > 3, attempts < 20]).toEqual([true, true]);

@@ -119,6 +119,13 @@ test.each(OLD_FORMATS)("a store %s stays as it is under a tool, and is migrated 
   await store.close();
 });
 
+test("a migration refuses a table that would abort LevelDB, and the old store still opens", async () => {
+  const folder = await storeWithRows(OLD_FORMATS.at(-1)[1]);
+  overwrite(filesEndingWith(folder, ".ldb")[0], 40_960, new Uint8Array(4096));
+  await expect(migrated(folder)).rejects.toThrow(DamageError);
+  await (await openAsMember(folder)).store.close();
+});
+
 test("a migration starts over if a tool has changed the old store, or if its own files are damaged", async () => {
   const folder = await storeWithRows("checked");
   await migrated(folder);

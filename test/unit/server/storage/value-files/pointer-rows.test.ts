@@ -45,6 +45,8 @@ function randomBatch({ below }, stored, clock) {
   return [...operations, { key: other, value: record(below(9), 5) }];
 }
 
+const deletions = (...revisions) => revisions.map((revision) => ({ key: recordKey(revision), isStored: true }));
+
 test(`a store equals its model through writes, collections and restarts, and so does each older scan (seed ${TEST_SEED})`, async () => {
   for (let run = 0; run < searchSize(100); run++) {
     const random = seededRandom(TEST_SEED * 1000 + run);
@@ -165,7 +167,6 @@ describe.each([
 
   test("keeps only its own value files from being collected, and goes with its last record", async () => {
     const { machine, store } = await damagedStore();
-    const deletions = (...revisions) => revisions.map((revision) => ({ key: recordKey(revision), isStored: true }));
     await store.write(deletions(1, 5, 6, 7, 20), SYNC);
     await store.compact(RECORDS);
     expect(machine.valueFiles().has(`${FOLDER}/000001.val`)).toBe(true);

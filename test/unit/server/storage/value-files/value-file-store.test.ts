@@ -13,7 +13,6 @@ import {
   revisionsUpTo,
   settle,
   StoreMachine,
-  LIMITS,
 } from "./store-machine.ts";
 import { DiskError } from "#/server/lib/ports/disk-error.ts";
 
