@@ -92,7 +92,7 @@ test("a restore to a time includes no later write, and reports a damaged segment
   });
   const withDamagedFileKey = bytes
     .toString("latin1")
-    .replace(/(?<=-> X25519 \S+\n)./, (first) => (first === "A" ? "B" : "A"));
+    .replace(/(?<=-> \S+ \S+\n)./, (first) => (first === "A" ? "B" : "A"));
   writeFileSync(path, withDamagedFileKey, "latin1");
   await expect(cluster.backUp({ revision: after })).rejects.toMatchObject({
     code: "KeyNotFound",

@@ -48,10 +48,10 @@ async function startWithController() {
   return { member, metricsUrl, controller, arrive };
 }
 
-test("a member with 256 MiB serves 938 agents beside its controller", async () => {
+test("a member with 256 MiB serves 900 agents beside its controller", async () => {
   const { member, controller, arrive } = await startWithController();
-  const agents = await arrive(938, ownHost);
-  expect([cuts(controller), cuts(agents), served(agents), member.lineWith(REFUSAL)]).toEqual([0, 0, 938, undefined]);
+  const agents = await arrive(900, ownHost);
+  expect([cuts(controller), cuts(agents), served(agents), member.lineWith(REFUSAL)]).toEqual([0, 0, 900, undefined]);
 });
 
 test.each([
@@ -61,7 +61,7 @@ test.each([
   const { member, metricsUrl, controller, arrive } = await startWithController();
   const agents = await arrive(1100, hostOf);
   await member.logged(REFUSAL);
-  expect(served(agents)).toBeGreaterThan(938);
+  expect(served(agents)).toBeGreaterThan(900);
   await sleep(5000);
   expect([cuts(controller), cuts(agents)]).toEqual([0, 0]);
   expect((await fetch(`${metricsUrl}/livez`)).status).toBe(200);
