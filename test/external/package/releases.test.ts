@@ -8,11 +8,12 @@ import { BUILD_TIMEOUT_MS, ensureReleaseBuilt, releaseFolder } from "#/test/inte
 import { storeNames } from "#/test/integration/promises/data-layout.ts";
 import { listInterfaces, PROMISED_INTERFACES_PATH } from "#/test/integration/promises/interfaces.ts";
 import { archive } from "#/test/integration/promises/kinds/backups.ts";
+import { crashed } from "#/test/integration/promises/kinds/data-dirs.ts";
 import { expectSitesResume, startSwitchedSites } from "#/test/integration/promises/kinds/sites.ts";
+import { startBuiltMember } from "#/test/integration/promises/members.ts";
 import { LAST_RELEASE } from "#/test/integration/promises/releases.ts";
 import { readContents, SAMPLE_FLAGS, writeSample } from "#/test/integration/promises/sample-data.ts";
-import { SAMPLE_KINDS } from "#/test/integration/promises/sample-kinds.ts";
-import { enterTempFolder } from "#/test/integration/promises/sample.ts";
+import { enterTempFolder, HERE } from "#/test/integration/promises/sample.ts";
 import { startAll, type Cluster, type ClusterMember } from "#/test/support/members/cluster.ts";
 import { makeLeader } from "#/test/support/members/leadership.ts";
 import { asEtcd36, serverBinary } from "#/test/support/members/server-binary.ts";
@@ -48,9 +49,11 @@ test("the release rebuilds a backup from an archive that the current build wrote
   await archive.check(released, await archive.write(repositoryRoot));
 });
 
-test.each(["stopped", "crashed"])("after a rollback, the release opens a data directory that has %s", async (kind) => {
+test("the release refuses the current format with a clear message, and leaves the data intact", async () => {
   enterTempFolder();
-  await SAMPLE_KINDS[kind].check(released, await SAMPLE_KINDS[kind].write(repositoryRoot));
+  const contents = await crashed.write(repositoryRoot);
+  await expect(startBuiltMember(released, HERE)).rejects.toThrow("has format 5, written by a newer release");
+  await crashed.check(repositoryRoot, contents);
 });
 
 test("the release shares a cluster with an upgraded and a new member, and each of the three sends snapshots to the others", async () => {
