@@ -34,6 +34,8 @@ test.each([
   ["e8db7215", "committed-conversion-to-etcd", "m0/data/proxy", { format: 2 }],
   ["e8db7215", "descent", "heir/ns/x/uid/nightly/manifest.json", { formatVersion: 1, ancestors: [{}] }],
   ["e8db7215", "seeding", "stages.json", { Done: { cluster: { status: { lineage: { cause: "Restore" } } } } }],
+  ["ab1a204d", "stopped", "data/member/format", 5],
+  ["ab1a204d", "crashed", "data/member/format", 5],
 ])("in the sample of %s named %s, the file %s has the format %j", (commit, kind, file, format) => {
   enterTempFolder();
   unpackSample({ commit, kind });
