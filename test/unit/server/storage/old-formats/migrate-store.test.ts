@@ -78,7 +78,8 @@ async function migrate(old, machine, options = {}) {
   await migrateStore(
     { ...old, shareFile: () => writeOldFile(machine) },
     rows,
-    { ...fileOptions, ...options },
+    // The shared file is not full, so it would take more records.
+    { ...fileOptions, limits: { ...fileOptions.limits, minFileBytes: 8000 }, ...options },
     {
       recordBytes: 12_000,
       listRecords: (from) =>
