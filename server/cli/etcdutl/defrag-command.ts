@@ -1,5 +1,5 @@
 import type { Command } from "commander";
-import { ALL_BUCKETS, bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../storage/backend/buckets.ts";
+import { bucketKey, PRIVATE_BUCKET, PRIVATE_ROWS } from "../../storage/backend/buckets.ts";
 import { requireFlags } from "./cobra-arguments.ts";
 import { CommandError, explainError } from "../command-error.ts";
 import { subcommand } from "../command-line.ts";
@@ -40,7 +40,7 @@ async function defragment(dataDir: string, waitMs: number): Promise<void> {
     toolLog("info", "defragmenting", { path: folder.member, "current-db-size-bytes": sizeBefore });
     // Delete the stored database size, so that the next start recomputes it from the remaining rows.
     await store.write([{ key: bucketKey(PRIVATE_BUCKET, PRIVATE_ROWS.dbSize), value: undefined }], { sync: true });
-    await store.compact(ALL_BUCKETS);
+    await store.compact();
     const sizeAfter = await store.sizeOnDisk();
     toolLog("info", "finished defragmenting directory", {
       path: folder.member,

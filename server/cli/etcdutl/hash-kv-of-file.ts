@@ -1,5 +1,5 @@
 import { messageOf } from "../../lib/base/message-of.ts";
-import { bucketRange, splitBucketKey } from "../../storage/backend/buckets.ts";
+import { RECORDS, splitBucketKey } from "../../storage/backend/buckets.ts";
 import { StateMachine } from "../../state/apply/state-machine.ts";
 import type { Revision } from "../../lib/base/ids.ts";
 import { DomainError } from "../../lib/base/domain-error.ts";
@@ -16,9 +16,7 @@ import { SnapshotError } from "../../storage/snapshot/snapshot-error.ts";
 import { CommandError } from "../command-error.ts";
 import { isFolder, withStoppedMember } from "./stopped-member.ts";
 import { rejectStoreCopy } from "./restore-store-copy.ts";
-
-/** The size of one batch of rows that is read from a store and hashed. */
-const BATCH_BYTES = 1024 * 1024;
+import { forEachRow } from "../../storage/backend/read-ahead.ts";
 
 /**
  * Computes the HashKV, the hash of the key history, of a snapshot file or of a stopped member's data directory. The
@@ -64,16 +62,8 @@ function hashOfMember(dataDir: string, revision: Revision, waitMs: number): Prom
     const machine = new StateMachine(MACHINE_OPTIONS);
     await loadStore(store, machine);
     const hasher = createHasher(machine, revision);
-    const scan = store.scan(bucketRange("key"));
-    try {
-      for (;;) {
-        const rows = await scan.next(BATCH_BYTES);
-        if (rows.length === 0) return hasher.result();
-        for (const [key, value] of rows) hasher.row(splitBucketKey(key).key, value);
-      }
-    } finally {
-      await scan.close();
-    }
+    await forEachRow(store, RECORDS, ([key, value]) => hasher.row(splitBucketKey(key).key, value));
+    return hasher.result();
   });
 }
 

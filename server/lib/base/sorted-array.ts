@@ -22,6 +22,17 @@ export function upperBound<T extends string | number>(items: readonly T[], item:
   return low;
 }
 
+/** Returns the first of `count` positions for which `isBefore` is false. It must be false for all later ones too. */
+export function partitionPoint(count: number, isBefore: (position: number) => boolean): number {
+  let low = 0;
+  for (let high = count; low < high;) {
+    const middle = (low + high) >> 1;
+    if (isBefore(middle)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** Inserts an item at an index. This is faster than `splice`, which allocates an array for the removed items. */
 export function insertAt<T>(array: T[], index: number, item: T): void {
   array.push(item);

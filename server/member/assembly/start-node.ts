@@ -1,4 +1,3 @@
-import { ALL_BUCKETS } from "../../storage/backend/buckets.ts";
 import type { StateMachineOptions } from "../../state/apply/state-machine.ts";
 import { Node } from "./node.ts";
 import { DEFAULT_QUOTA_BYTES, type NodeConfig, type NodeDependencies } from "./node-options.ts";
@@ -59,7 +58,7 @@ async function defragmentAtStart(
   }
   catchUp.begin("Defragmenting");
   try {
-    await store.compact(ALL_BUCKETS, (bytes) => catchUp.add("Defragmenting", bytes));
+    await store.compact((bytes) => catchUp.add("Defragmenting", bytes));
   } catch (error) {
     if (!(error instanceof DiskError && error.isFull)) throw error;
     logger.error("failed to defragment", { error: error.message });

@@ -15,6 +15,7 @@ import { writeReadme } from "./safeguards/etcd-guard.ts";
 import { readStoreIdentity, writeStoreIdentity } from "./safeguards/identity-marker.ts";
 import { writeStandbyMarker } from "./safeguards/standby-marker.ts";
 import { parseStoreIndex, REPLACED_SUFFIX, storeFolder } from "./store/store-folders.ts";
+import { sizeOfFile } from "../../lib/ports/size-of-file.ts";
 
 /** This format differed from the one before it only in that the cluster had had a standby. */
 const STANDBY_FORMAT = 3;
@@ -86,16 +87,9 @@ async function replaceStore(disk: Disk, folder: DataFolder, from: string, stagin
 /** Returns the free space that a migration needs at most. It copies everything but the value files. */
 export async function migrationBytes(disk: Disk, path: string): Promise<number> {
   let bytes = 0;
-  for (const name of await disk.list(path)) {
-    if (!/\.(ldb|log)$/.test(name)) continue;
-    // A running member may delete the file at any time.
-    const file = await disk.open(join(path, name), "read").catch(() => undefined);
-    try {
-      bytes += (await file?.size()) ?? 0;
-    } finally {
-      await file?.close();
-    }
-  }
+  // A running member may delete a file at any time.
+  for (const name of await disk.list(path))
+    if (/\.(ldb|log)$/.test(name)) bytes += (await sizeOfFile(disk, join(path, name))) ?? 0;
   return bytes * ROW_GROWTH + SPACE_MARGIN_BYTES;
 }
 

@@ -13,7 +13,7 @@ export function meteredStore(store: Store, meter: StoreMeter): Store {
       const bytes = operations.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
       meter("write", bytes);
     },
-    scan: (...range) => meteredScan(store.scan(...range), meter),
+    scan: (range) => meteredScan(store.scan(range), meter),
   };
 }
 

@@ -1,5 +1,6 @@
 import type { Revision } from "../../lib/base/ids.ts";
 import { packSubRevision, type RecordId, type RevisionKey } from "./revision.ts";
+import { partitionPoint } from "../../lib/base/sorted-array.ts";
 
 /** The 32-bit words of a pointer. `SUB` is a packed sub revision. */
 const [MAIN_HIGH, MAIN_LOW, SUB, FILE, OFFSET, LENGTH, CRC, WORDS] = [0, 1, 2, 3, 4, 5, 6, 7] as const;
@@ -85,13 +86,7 @@ export class Pointers {
 
   /** Returns the position of the first pointer at or after a revision. The list must be in the order of revisions. */
   lowerBound({ main, sub }: RecordId): number {
-    let low = 0;
-    for (let high = this.count; low < high;) {
-      const middle = (low + high) >> 1;
-      if ((this.main(middle) - main || this.sub(middle) - sub) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.count, (index) => (this.main(index) - main || this.sub(index) - sub) < 0);
   }
 
   isAt(index: number, { main, sub }: RecordId): boolean {

@@ -1,7 +1,8 @@
 import type { Revision } from "../../lib/base/ids.ts";
 import { Slab } from "../../lib/base/slab.ts";
 import { KEY_PREFIX, type StoreRange } from "./buckets.ts";
-import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
+import { writeUint32 } from "../../lib/base/uint32.ts";
+import { readUint64 } from "./uint64.ts";
 
 /**
  * Identifies one stored record by its transaction (`main`), the change within it (`sub`), and whether it is a deletion.
@@ -101,8 +102,4 @@ export function packSubRevision({ sub, isTombstone }: Pick<RevisionKey, "sub" | 
 function writeUint64(into: Uint8Array, position: number, value: number): void {
   writeUint32(into, position, Math.floor(value / 0x100000000));
   writeUint32(into, position + 4, value);
-}
-
-function readUint64(from: Uint8Array, position: number): number {
-  return readUint32(from, position) * 0x100000000 + readUint32(from, position + 4);
 }

@@ -14,8 +14,8 @@ export function rowStoreMethods(store: RowStore): RowStore {
   return {
     getMany: (keys) => store.getMany(keys),
     write: (operations, options) => store.write(operations, options),
-    scan: (range, options) => store.scan(range, options),
-    compact: (range, onMoved) => store.compact(range, onMoved),
+    scan: (range) => store.scan(range),
+    compact: (onMoved) => store.compact(onMoved),
     hasFreeSpace: (bytes) => store.hasFreeSpace(bytes),
     sizeOnDisk: () => store.sizeOnDisk(),
     verify: (range) => store.verify(range),

@@ -50,18 +50,18 @@ export interface RowStore {
    * a power failure. A power failure after a write without `sync` may leave the store unusable.
    */
   write(operations: readonly StoreOperation[], options: { readonly sync: boolean }): Promise<void>;
-  scan(range: StoreRange, options?: ScanOptions): StoreScan;
+  scan(range: StoreRange): StoreScan;
   /**
    * Returns the space of deleted rows to the file system. It leaves damaged files alone. `onMoved` gets the bytes of
    * the records that it rewrites in value files.
    */
-  compact(range: StoreRange, onMoved?: (bytes: number) => void): Promise<void>;
+  compact(onMoved?: (bytes: number) => void): Promise<void>;
   /**
    * Checks whether the disk has free space for a write of this size. Call it before an optional write, because a failed
    * write is fatal.
    */
   hasFreeSpace(bytes: number): Promise<boolean>;
-  /** Returns the bytes on disk, for monitoring. The quota uses `SizeAccounting` instead. */
+  /** Returns the bytes of the whole folder, for monitoring. The quota uses `SizeAccounting` instead. */
   sizeOnDisk(): Promise<number>;
   /**
    * Verifies the stored checksums in small steps, which the caller paces. Damage that keeps the pass from continuing
@@ -71,11 +71,6 @@ export interface RowStore {
   /** Returns the files that are missing or too short, or throws a DamageError. It reads no data, so it is cheap. */
   findLostFiles(): Promise<readonly Damage[]>;
   close(): Promise<void>;
-}
-
-export interface ScanOptions {
-  /** Whether the scan reads no value files, and returns pointers (`value-pointer`) in place of their records. */
-  readonly keepsPointers?: boolean;
 }
 
 /** A member's store, which keeps its records in value files beside its rows. */

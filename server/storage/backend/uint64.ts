@@ -1,3 +1,5 @@
+import { readUint32 } from "../../lib/base/uint32.ts";
+
 /** Encodes a counter as 8 big-endian bytes, which is how etcd stores numbers. */
 export function uint64Bytes(value: number): Uint8Array {
   return bigUint64Bytes(BigInt(value));
@@ -11,8 +13,9 @@ export function bigUint64Bytes(value: bigint): Uint8Array {
 }
 
 /** Decodes a counter from 8 big-endian bytes. */
-export function readUint64(bytes: Uint8Array): number {
-  return Number(readBigUint64(bytes));
+export function readUint64(bytes: Uint8Array, position = 0): number {
+  if (position + 8 > bytes.length) throw new RangeError("a counter has fewer than 8 bytes");
+  return readUint32(bytes, position) * 2 ** 32 + readUint32(bytes, position + 4);
 }
 
 /** Decodes an unsigned 64-bit integer from 8 big-endian bytes. */

@@ -41,7 +41,7 @@ export async function checkedBatch(
       const previous = replaced[index];
       if (previous) editor.remove(name, fingerprint(key, previous));
       const row = value && withChecksum(key, value);
-      if (row) editor.add(name, fingerprint(key, row), row.length);
+      if (row) editor.add(name, fingerprint(key, row));
       batch.push({ key, value: row });
     }
   }

@@ -104,8 +104,8 @@ export class CheckedRows implements RowStore {
     };
   }
 
-  compact(range: StoreRange): Promise<void> {
-    return this.#rows.compact(range);
+  compact(): Promise<void> {
+    return this.#rows.compact();
   }
 
   hasFreeSpace(bytes: number): Promise<boolean> {

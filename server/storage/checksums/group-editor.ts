@@ -23,17 +23,17 @@ export class GroupEditor {
     this.#total = before.total;
   }
 
-  add(key: ByteString, fingerprint: number, bytes: number): void {
+  add(key: ByteString, fingerprint: number): void {
     let position = findGroup(this.#list, key);
     if (key.charCodeAt(0) === KEY_PREFIX && key > this.#lastRecord) {
       this.#lastRecord = key;
       if (must(this.#list[position]).count >= GROUP_RECORDS) this.#list.splice(++position, 0, emptyGroup(key));
     }
-    this.#change(position, 1, fingerprint, bytes);
+    this.#change(position, 1, fingerprint);
   }
 
   remove(key: ByteString, fingerprint: number): void {
-    this.#change(findGroup(this.#list, key), -1, -fingerprint, 0);
+    this.#change(findGroup(this.#list, key), -1, -fingerprint);
   }
 
   /** Returns the new groups, and appends the operations that store them to a batch. */
@@ -43,15 +43,9 @@ export class GroupEditor {
     return groups;
   }
 
-  #change(position: number, rows: number, fingerprint: number, bytes: number): void {
-    const { from, count, sum, maxRowBytes } = must(this.#list[position]);
-    const group = {
-      from,
-      isChecked: true,
-      count: count + rows,
-      sum: (sum + fingerprint) | 0,
-      maxRowBytes: Math.max(maxRowBytes, bytes),
-    };
+  #change(position: number, rows: number, fingerprint: number): void {
+    const { from, count, sum } = must(this.#list[position]);
+    const group = { from, isChecked: true, count: count + rows, sum: (sum + fingerprint) | 0 };
     this.#list[position] = group;
     this.#changed.set(from, group);
     this.#total = (this.#total + rows + fingerprint) | 0;

@@ -27,8 +27,13 @@ export function withChecksum(key: Uint8Array, value: Uint8Array, keyCrc = keyChe
 /** Returns a view of a stored row's value, or undefined if the row does not match its checksum. */
 export function verifiedValue(key: Uint8Array, row: Uint8Array, keyCrc = keyChecksum(key)): Uint8Array | undefined {
   if (row.length < CHECKSUM_BYTES) return undefined;
-  const value = new Uint8Array(row.buffer, row.byteOffset, row.length - CHECKSUM_BYTES);
+  const value = unverifiedValue(row);
   return (crc32c(value, keyCrc) ^ (key[0] as number)) >>> 0 === storedChecksum(row) ? value : undefined;
+}
+
+/** Returns a view of a stored row without its checksum. */
+export function unverifiedValue(row: Uint8Array): Uint8Array {
+  return new Uint8Array(row.buffer, row.byteOffset, Math.max(0, row.length - CHECKSUM_BYTES));
 }
 
 /** Returns the checksum with which a stored row ends. */

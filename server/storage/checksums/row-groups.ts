@@ -14,6 +14,7 @@ import { byteString, bytesOf, type ByteString } from "../../lib/base/byte-string
 import { readUint32, writeUint32 } from "../../lib/base/uint32.ts";
 import { DamageError } from "../../lib/ports/damage-error.ts";
 import { verifiedValue, withChecksum } from "./row-checksum.ts";
+import { partitionPoint } from "../../lib/base/sorted-array.ts";
 
 /** The rows from one key up to the next group's, and their digest. */
 export interface RowGroup {
@@ -23,8 +24,6 @@ export interface RowGroup {
   readonly count: number;
   /** The sum of the rows' fingerprints, as a signed 32-bit number. */
   readonly sum: number;
-  /** No row of the group has been longer. */
-  readonly maxRowBytes: number;
 }
 
 /** All groups of a store at one moment. Together they cover every key, so a digest shows a row that should not exist. */
@@ -53,6 +52,7 @@ const FIXED_BOUNDARIES: readonly ByteString[] = [
   ...BUCKETS.map((bucket) => bucketRange(bucket).from),
 ].map(byteString);
 
+/** The last four bytes are unused. */
 const GROUP_BYTES = 13;
 
 /** Only a store of the current format has a group that begins here. */
@@ -76,18 +76,12 @@ export function hasDigest({ list, isComplete }: RowGroups, key: Uint8Array): boo
 }
 
 export function emptyGroup(from: ByteString, isChecked = true): RowGroup {
-  return { from, isChecked, count: 0, sum: 0, maxRowBytes: 0 };
+  return { from, isChecked, count: 0, sum: 0 };
 }
 
 /** Returns the position of the group that a key belongs to. */
 export function findGroup(list: readonly RowGroup[], key: ByteString): number {
-  let [low, high] = [0, list.length - 1];
-  while (low < high) {
-    const middle = (low + high + 1) >> 1;
-    if ((list[middle] as RowGroup).from <= key) low = middle;
-    else high = middle - 1;
-  }
-  return low;
+  return Math.max(0, partitionPoint(list.length, (position) => (list[position] as RowGroup).from <= key) - 1);
 }
 
 /** Returns the first key after the group at a position. */
@@ -127,7 +121,6 @@ export function groupOperation(group: RowGroup): StoreOperation {
   value[0] = Number(group.isChecked);
   writeUint32(value, 1, group.count);
   writeUint32(value, 5, group.sum);
-  writeUint32(value, 9, group.maxRowBytes);
   return { key, value: withChecksum(key, value) };
 }
 
@@ -138,8 +131,7 @@ export function rootOperation({ total, lastRecord }: RowGroups): StoreOperation 
 }
 
 function decodeGroup(from: ByteString, value: Uint8Array): RowGroup {
-  const [count, sum, maxRowBytes] = [readUint32(value, 1) | 0, readUint32(value, 5) | 0, readUint32(value, 9)];
-  return { from, isChecked: value[0] === 1, count, sum, maxRowBytes };
+  return { from, isChecked: value[0] === 1, count: readUint32(value, 1) | 0, sum: readUint32(value, 5) | 0 };
 }
 
 function totalOf(list: readonly RowGroup[]): number {

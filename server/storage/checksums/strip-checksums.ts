@@ -8,11 +8,15 @@ import { concatBytes, equalBytes } from "../../lib/base/bytes.ts";
 import { correctFlippedBit, MAX_CORRECTED_BYTES } from "../../lib/base/flipped-bit.ts";
 import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { WRONG_GROUP, WRONG_ROW } from "./checked-scan.ts";
-import { CHECKSUM_BYTES, fingerprint, storedChecksum, verifiedValue, withChecksum } from "./row-checksum.ts";
+import {
+  CHECKSUM_BYTES,
+  fingerprint,
+  storedChecksum,
+  unverifiedValue,
+  verifiedValue,
+  withChecksum,
+} from "./row-checksum.ts";
 import { findGroup, firstGroups, groupEnd, readGroups, type RowGroup, type RowGroups } from "./row-groups.ts";
-
-/** The bytes of rows that are rewritten in one batch. */
-const BATCH_BYTES = 1024 * 1024;
 
 const LEASE_PREFIX = bucketRange("lease").from[0];
 
@@ -40,7 +44,7 @@ export async function stripChecksums(store: CopiedStore): Promise<CopiedRows> {
   const isChecked = ({ first }: DamagedRows): boolean =>
     must(groups.list[findGroup(groups.list, byteString(first))]).isChecked;
   const lost = store.lost.map((rows) =>
-    rows.doubtfulValue && isChecked(rows) ? { ...rows, doubtfulValue: valueOf(rows.doubtfulValue) } : rows,
+    rows.doubtfulValue && isChecked(rows) ? { ...rows, doubtfulValue: unverifiedValue(rows.doubtfulValue) } : rows,
   );
   const found = { lost, corrected: [...store.corrected] };
   for (const [position, group] of groups.list.entries()) {
@@ -97,7 +101,7 @@ async function stripGroup(
   const renamed: StoreRow[] = [];
   let digest: Digest = { count: 0, sum: 0 };
   for (let from = bytesOf(must(list[position]).from); ;) {
-    const rows = await firstRows(copy, { from, to }, BATCH_BYTES);
+    const rows = await firstRows(copy, { from, to });
     if (rows.length === 0) return { digest, renamed };
     const operations = rows.map(([key, row]): StoreOperation => {
       const intact = verifiedValue(key, row);
@@ -106,7 +110,7 @@ async function stripGroup(
         renamed.push([rightKey, value]);
         return { key, value: undefined };
       }
-      if (!value) found.lost.push({ damage, first: key, last: key, doubtfulValue: valueOf(row) });
+      if (!value) found.lost.push({ damage, first: key, last: key, doubtfulValue: unverifiedValue(row) });
       else if (!intact) found.corrected.push(damage);
       const rightRow = value && !intact ? withChecksum(key, value) : row;
       digest = { count: digest.count + 1, sum: (digest.sum + fingerprint(key, rightRow)) | 0 };
@@ -120,7 +124,7 @@ async function stripGroup(
 /** Returns a row's key and value if one bit has flipped in them or in the checksum. */
 export function correctedRow([key, row]: StoreRow): StoreRow | undefined {
   if (row.length < CHECKSUM_BYTES || row.length > MAX_CORRECTED_BYTES) return undefined;
-  const bytes = concatBytes([key, valueOf(row)]);
+  const bytes = concatBytes([key, unverifiedValue(row)]);
   if (!correctFlippedBit(bytes.subarray(1), storedChecksum(row) ^ must(key[0]))) return undefined;
   return [bytes.subarray(0, key.length), bytes.subarray(key.length)];
 }
@@ -138,8 +142,4 @@ function lastKeyOf({ list, lastRecord }: RowGroups, position: number): Uint8Arra
   const [prefix, end] = [must(list[position]).from.charAt(0), groupEnd(list, position)];
   if (end.startsWith(prefix)) return bytesOf(end);
   return bytesOf(prefix.charCodeAt(0) === KEY_PREFIX && lastRecord !== "" ? lastRecord : `${prefix}\xff`);
-}
-
-function valueOf(row: Uint8Array): Uint8Array {
-  return row.subarray(0, Math.max(0, row.length - CHECKSUM_BYTES));
 }

@@ -14,7 +14,6 @@ import { readDamagedRows, replacedTables } from "./recorded-damage.ts";
 
 /** A batch begins with its sequence number and its number of operations. */
 const BATCH_HEADER_BYTES = 12;
-const CLEAR_BYTES = 1024 * 1024;
 
 /**
  * Copies what can be read of a LevelDB database to an empty store. It does not open the database, because LevelDB would
@@ -81,12 +80,9 @@ export function* batchOperations(batch: Uint8Array): Generator<StoreOperation> {
 
 async function clear(store: RowStore, { first, last }: KeyBounds): Promise<void> {
   for (let from: Uint8Array | undefined = first; from;) {
-    const rows = await firstRows(store, { from, to: keyAfter(last) }, CLEAR_BYTES);
-    const keys: readonly Uint8Array[] = rows.map(([key]) => key);
-    await store.write(
-      keys.map((key) => ({ key, value: undefined })),
-      { sync: false },
-    );
-    from = keys.at(-1);
+    const rows = await firstRows(store, { from, to: keyAfter(last) });
+    const deletions: readonly StoreOperation[] = rows.map(([key]) => ({ key, value: undefined }));
+    await store.write(deletions, { sync: false });
+    from = deletions.at(-1)?.key;
   }
 }

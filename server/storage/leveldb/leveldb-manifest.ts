@@ -8,6 +8,7 @@ import { nodeDisk } from "../disk/node-disk.ts";
 import { collectYoungAfter } from "../../lib/v8/young-collection.ts";
 import { KEY_SUFFIX_BYTES, LeveldbCursor } from "./leveldb-cursor.ts";
 import { encodeLogRecord, LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
+import { numberedPath } from "../backend/numbered-files.ts";
 
 /** The tags of the fields in a manifest's records (db/version_edit.cc). */
 const Tag = { comparator: 1, logNumber: 2, compactPointer: 5, deletedFile: 6, newFile: 7 } as const;
@@ -30,17 +31,6 @@ export interface Manifest {
   readonly logNumber: number;
   /** The encoded fields that no later record has replaced. They hold all that LevelDB takes from the file. */
   readonly fields: readonly Uint8Array[];
-}
-
-/** Returns the path of a table or a log. */
-export function numberedPath(folder: string, number: number, suffix: ".ldb" | ".log"): string {
-  return join(folder, `${String(number).padStart(6, "0")}${suffix}`);
-}
-
-/** Returns the numbers of the tables or the logs among some file names, in ascending order. */
-export function fileNumbers(names: readonly string[], suffix: ".ldb" | ".log"): readonly number[] {
-  const numbers = names.filter((name) => name.endsWith(suffix)).map((name) => Number(name.slice(0, -suffix.length)));
-  return numbers.filter(Number.isInteger).toSorted((a, b) => a - b);
 }
 
 /** Returns the path of the manifest that the file CURRENT names. Throws a DamageError if either file is missing. */

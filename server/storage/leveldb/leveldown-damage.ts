@@ -5,9 +5,10 @@ import { messageOf } from "../../lib/base/message-of.ts";
 import { DamageError, type Damage } from "../../lib/ports/damage-error.ts";
 import { KEY_SUFFIX_BYTES } from "./leveldb-cursor.ts";
 import { LOG_BLOCK_BYTES, LogInspector } from "./leveldb-log.ts";
-import { fileNumbers, numberedPath, readManifest, type Manifest, type TableFile } from "./leveldb-manifest.ts";
+import { readManifest, type Manifest, type TableFile } from "./leveldb-manifest.ts";
 import { blockEntries, readTable, restartPoints, type DamagedBlock } from "./leveldb-table.ts";
 import { isDamageError } from "../leveldown/leveldown-database.ts";
+import { fileNumbers, numberedPath } from "../backend/numbered-files.ts";
 
 const MAX_START_CHECK_BYTES = 1024 * 1024 * 1024;
 

@@ -247,8 +247,8 @@ class LeveldownStore implements RowStore {
     await Promise.allSettled([...this.#lookups, ...[...this.#scans].map((scan) => scan.release())]);
   }
 
-  async compact(range: StoreRange): Promise<void> {
-    const compact = (): Promise<void> => this.#compactNow(range);
+  async compact(): Promise<void> {
+    const compact = (): Promise<void> => this.#compactNow();
     this.#compactions++;
     await (this.#reopener?.postponeDuring(compact) ?? compact()).finally(() => this.#compactions--);
   }
@@ -268,7 +268,7 @@ class LeveldownStore implements RowStore {
     }
   }
 
-  async #compactNow(range: StoreRange): Promise<void> {
+  async #compactNow(): Promise<void> {
     // LevelDB may abort the process on a damaged table, and a salvage can correct more in the original.
     if (!(await this.#isIntact())) return;
     await this.#snapshotsReleased;
@@ -277,11 +277,10 @@ class LeveldownStore implements RowStore {
     const reservedSpace = this.#memberOptions?.reservedSpace;
     if (reservedSpace && (!(await reservedSpace.ensureReserved()) || (await freeBytes(this.#folder)) === 0))
       throw new DiskError("compact", this.#folder, noSpaceError());
-    const to = range.to === undefined ? LAST_KEY : asBuffer(range.to);
     const failureBefore = this.#lastFailure;
     await this.#handle.whenOpen(async (database) => {
       if (this.#isClosed) throw storeClosedError("compact", this.#folder);
-      await callLeveldown("compact", this.#folder, (done) => database.compactRange(asBuffer(range.from), to, done));
+      await callLeveldown("compact", this.#folder, (done) => database.compactRange(Buffer.of(0), LAST_KEY, done));
     });
     // If this fails, the files are just deleted a little later.
     if (this.#scans.size > 0) this.#freeFilesAfterScans().catch(() => {});

@@ -2,9 +2,10 @@ import type { VerifyPosition, VerifyStep } from "../backend/verification.ts";
 import type { Damage } from "../../lib/ports/damage-error.ts";
 import { DiskError } from "../../lib/ports/disk-error.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { fileNumbers, manifestPath, numberedPath, readManifest, type TableFile } from "./leveldb-manifest.ts";
+import { manifestPath, readManifest, type TableFile } from "./leveldb-manifest.ts";
 import { readTable } from "./leveldb-table.ts";
 import { verifyLog } from "./leveldown-damage.ts";
+import { fileNumbers, numberedPath } from "../backend/numbered-files.ts";
 
 /** Verifies the files of an open LevelDB database. */
 export class LeveldownVerifier {

@@ -1,7 +1,7 @@
 import { fileSize } from "../disk/file-stats.ts";
 import { HeldPath } from "../disk/held-path.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
-import { fileNumbers, numberedPath } from "./leveldb-manifest.ts";
+import { fileNumbers, numberedPath } from "../backend/numbered-files.ts";
 
 /**
  * Notices when LevelDB appends to a log that has been deleted or replaced. LevelDB does not expose its descriptor, so the

@@ -4,7 +4,8 @@ import type { DamagedRows } from "../backend/damaged-rows.ts";
 import { nodeDisk } from "../disk/node-disk.ts";
 import { fileSize } from "../disk/file-stats.ts";
 import { LAST_KEY } from "./database-handle.ts";
-import { fileNumbers, numberedPath, type Manifest, type TableFile } from "./leveldb-manifest.ts";
+import type { Manifest, TableFile } from "./leveldb-manifest.ts";
+import { fileNumbers, numberedPath } from "../backend/numbered-files.ts";
 
 /**
  * The file in which a member of format 4 has listed the damage in tables whose rows lack checksums. LevelDB may compact a

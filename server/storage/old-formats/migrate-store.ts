@@ -15,19 +15,17 @@ import {
   RECORDS,
   type StoreRange,
 } from "../backend/buckets.ts";
-import { forEachRow, readAhead } from "../backend/read-ahead.ts";
+import { forEachRow, scanBatches } from "../backend/read-ahead.ts";
 import { firstRecordFrom, rowKey } from "../backend/revision.ts";
 import { PRIVATE_ROWS, SAVED_INDEX_KEY } from "../backend/saved-index.ts";
 import type { MigrationHooks, RowStore, StoreOperation } from "../backend/store.ts";
 import { decodePointer, isPointerRow } from "../backend/value-pointer.ts";
-import { CHECKSUM_BYTES, keyChecksum, storedChecksum } from "../checksums/row-checksum.ts";
+import { keyChecksum, storedChecksum, unverifiedValue } from "../checksums/row-checksum.ts";
 import type { WrittenRow } from "../value-files/batch-writer.ts";
 import { FILE_TABLE, FileTable, type ValueFile } from "../value-files/file-table.ts";
 import { openComponents } from "../value-files/store-components.ts";
 import { valueFilePath, type ValueFileOptions } from "../value-files/value-file-options.ts";
 
-/** The bytes of rows that are read at a time. */
-const READ_BYTES = 256 * 1024;
 /** A row counts as at least this many bytes of a batch. */
 const MIN_ROW_BYTES = 256;
 /** A batch has this many of the value files' chunks, and costs two syncs. */
@@ -146,17 +144,14 @@ async function* remainingRows(
 ): AsyncGenerator<readonly WrittenRow[]> {
   for (const whole of COPIED.filter(({ to }) => compareBytes(start, must(to)) < 0)) {
     for (let from = compareBytes(start, whole.from) > 0 ? start : whole.from; ;) {
-      const scan = old.rows.scan({ from, to: whole.to });
       try {
-        for await (const rows of readAhead(scan, READ_BYTES)) {
+        for await (const rows of scanBatches(old.rows, { from, to: whole.to })) {
           yield rows.map(([key, value]) => copyOf(key, value));
           from = keyAfter(must(rows.at(-1))[0]);
         }
         break;
       } catch (error) {
         if (!(error instanceof DamageError) || (whole !== RECORDS && whole !== INDEX_PAGES)) throw error;
-      } finally {
-        await scan.close();
       }
       if (whole === INDEX_PAGES) yield [{ key: SAVED_INDEX_KEY, value: undefined }];
       // The key index tells which records the damage hides, and which of their neighbors are intact.
@@ -181,7 +176,7 @@ async function copyOfRecord({ rows, stored }: OldRows, key: Uint8Array): Promise
     if (!(error instanceof DamageError)) throw error;
   }
   const [row = new Uint8Array()] = (await stored.getMany([key]).catch(unlessUnreadable)) ?? [];
-  const value = row.subarray(0, Math.max(0, row.length - CHECKSUM_BYTES));
+  const value = unverifiedValue(row);
   return [{ key, value, damagedCrc: combineCrc32c(keyChecksum(key), storedChecksum(row) ^ KEY_PREFIX, value.length) }];
 }
 

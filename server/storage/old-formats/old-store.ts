@@ -1,11 +1,15 @@
-import { assert, must } from "../../lib/base/assert.ts";
+import { must } from "../../lib/base/assert.ts";
 import { rowStoreMethods } from "../backend/store-methods.ts";
 import type { RowStore, Store, StoreRow, StoreScan } from "../backend/store.ts";
-import { isPointerRow, pointersInRows, takeRows } from "../backend/value-pointer.ts";
+import { decodePointer, isPointerRow, pointersInRows, takeRows } from "../backend/value-pointer.ts";
 import { FileTable } from "../value-files/file-table.ts";
 import { recoverValueFiles } from "../value-files/recover-value-files.ts";
 import type { ValueFileOptions } from "../value-files/value-file-options.ts";
 import { SCAN_GAP_BYTES, ValueReader } from "../value-files/value-reader.ts";
+import { crc32c } from "../../lib/base/crc32c.ts";
+import { Pointers, type ValuePointer } from "../backend/pointers.ts";
+import { scanBatches } from "../backend/read-ahead.ts";
+import { decodeRevision } from "../backend/revision.ts";
 
 /**
  * Opens a store of the formats 1 to 4, in which each record has a row. That row holds the record, or a pointer to a value
@@ -15,8 +19,6 @@ import { SCAN_GAP_BYTES, ValueReader } from "../value-files/value-reader.ts";
 export async function openOldStore(rows: RowStore, options: ValueFileOptions): Promise<Store> {
   await recoverValueFiles(options, (await FileTable.load(rows)).files);
   const reader = new ValueReader(options);
-  const scan: Store["scan"] = (range, { keepsPointers = false } = {}) =>
-    keepsPointers ? rows.scan(range) : resolvingScan(rows.scan(range), reader);
   return {
     ...rowStoreMethods(rows),
     async getMany(keys) {
@@ -25,11 +27,23 @@ export async function openOldStore(rows: RowStore, options: ValueFileOptions): P
       const resolved = (await resolve(found, reader)).values();
       return values.map((value) => value && must(resolved.next().value)[1]);
     },
-    scan,
-    pointers: () => assert(false, "only a running member hashes pointers, and it has migrated its store") as never,
+    scan: (range) => resolvingScan(rows.scan(range), reader),
+    async *pointers(range) {
+      for await (const batch of scanBatches(rows, range)) {
+        const pointers = new Pointers(batch.length);
+        for (const row of batch) pointers.push(must(decodeRevision(row[0], 1)), pointerOf(row));
+        yield pointers;
+      }
+    },
     reclaim: async () => undefined,
     close: () => reader.close().then(() => rows.close()),
   };
+}
+
+/** A record in a row has no place in a file. */
+function pointerOf([key, value]: StoreRow): ValuePointer {
+  if (isPointerRow(key, value)) return decodePointer(value);
+  return { file: 0, offset: 0, length: value.length, crc: crc32c(value) };
 }
 
 /** Returns a scan that replaces pointers with their records. A few rows with pointers can fill the caller's byte limit. */

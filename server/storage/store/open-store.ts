@@ -1,4 +1,4 @@
-import { dirname, join } from "node:path";
+import { dirname } from "node:path";
 import { storeMethods } from "../backend/store-methods.ts";
 import type { MigrationHooks, Store } from "../backend/store.ts";
 import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
@@ -18,6 +18,7 @@ import { shareWith } from "../disk/copy-file.ts";
 import { canContinue, migrateStore } from "../old-formats/migrate-store.ts";
 import { openOldStore } from "../old-formats/old-store.ts";
 import { checkForMigration, markAsClosed } from "./check-tables.ts";
+import { fileNumbers } from "../backend/numbered-files.ts";
 
 /** The cache holds one pointer row for this many bytes of memory, so it takes less than 2% of a small limit. */
 const MEMORY_PER_CACHED_ROW = 256 * 1024;
@@ -42,8 +43,8 @@ export async function withValueFiles(opened: OpenRows, folder: string, member?: 
     await opened.rows.close();
     throw error;
   });
-  for (const name of member ? await nodeDisk.list(folder) : [])
-    if (name.endsWith(VALUE_FILE_SUFFIX)) await rangeReader.hold(join(folder, name));
+  for (const file of member ? fileNumbers(await nodeDisk.list(folder), VALUE_FILE_SUFFIX) : [])
+    await rangeReader.hold(valueFilePath(folder, file));
   const close = async (): Promise<void> => {
     await store.close();
     heldFolder?.close();

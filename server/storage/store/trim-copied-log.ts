@@ -42,7 +42,7 @@ export async function trimCopiedLog(
       for (const batch of batches) {
         const keptIndex = index;
         for (const { key, value } of batchOperations(batch)) {
-          if (value && equalBytes(key, INDEX_KEY)) index = readUint64(value.subarray(0, 8));
+          if (value && equalBytes(key, INDEX_KEY)) index = readUint64(value);
           if (key[0] !== VALUE_FILES_PREFIX || !value) continue;
           const { number, sizeBytes } = decodeFileRow([key, value]);
           if (!sizes.has(number)) sizes.set(number, await fileSize(valueFilePath(valueFolder, number)));

@@ -92,7 +92,7 @@ export class GarbageCollector {
       const shareBytes = Math.min(this.#table.sizeBytes * DEFRAGMENT_BATCH_SHARE, MAX_DEFRAGMENT_CHUNKS * chunkBytes);
       const pass = { chunkBytes: Math.max(chunkBytes, shareBytes), onMoved };
       while (await this.#collect(listFiles(), Infinity, 1, pass));
-      await rows.compact({ from: Uint8Array.of(0), to: undefined });
+      await rows.compact();
       if (listFiles().length > 0) throw new DiskError("compact", options.folder, noSpaceError());
     });
   }

@@ -5,6 +5,7 @@ import { Pointers } from "../backend/pointers.ts";
 import { compareRecords, decodeRevision, rowKey, type RecordId } from "../backend/revision.ts";
 import type { StoreOperation, StoreRow } from "../backend/store.ts";
 import { storedChecksum, verifiedValue, withChecksum } from "../checksums/row-checksum.ts";
+import { partitionPoint } from "../../lib/base/sorted-array.ts";
 
 /**
  * The directory's entry for one row of LevelDB, which holds the pointers of consecutive records. A change replaces the
@@ -60,15 +61,9 @@ export function putPointerRow(pointers: Pointers, batch: StoreOperation[]): Poin
 
 /** Returns the operation that stores an entry in the directory. */
 export function entryOperation(row: PointerRow): StoreOperation {
-  const fields = [
-    row.last,
-    row.count,
-    row.checksum,
-    row.firstFile,
-    row.lastFile,
-    ...(row.deleted ? [row.deleted] : []),
-  ];
-  return { key: pointerRowKey(row, DIRECTORY_PREFIX), value: bytesOf(JSON.stringify(fields)) };
+  const fields = [row.last, row.count, row.checksum, row.firstFile, row.lastFile];
+  const text = JSON.stringify(row.deleted ? [...fields, row.deleted] : fields);
+  return { key: pointerRowKey(row, DIRECTORY_PREFIX), value: bytesOf(text) };
 }
 
 /** Decodes a row of the directory. */
@@ -96,13 +91,7 @@ export function decodePointerRow(row: PointerRow, stored: Uint8Array | undefined
 
 /** Returns the position of the first row that ends at or after a record. */
 export function findPointerRow(rows: readonly PointerRow[], record: RecordId): number {
-  let low = 0;
-  for (let high = rows.length; low < high;) {
-    const middle = (low + high) >> 1;
-    if (compareRecords((rows[middle] as PointerRow).last, record) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(rows.length, (position) => compareRecords((rows[position] as PointerRow).last, record) < 0);
 }
 
 /** Checks whether a row may point to one of these value files. */

@@ -90,7 +90,7 @@ export class ValueAppender {
     if (sealed.sizeBytes === 0) return;
     await this.#sealing;
     this.#active = { number: sealed.number + 1, sizeBytes: 0, handle: undefined, hasUnsyncedWrites: false };
-    this.#sealing = syncAndClose(sealed);
+    this.#sealing = syncFile(sealed).finally(() => sealed.handle?.close());
     // The next call of `sync` reports a failure.
     this.#sealing.catch(() => undefined);
   }
@@ -117,12 +117,4 @@ async function syncFile(file: ActiveFile): Promise<void> {
   if (!file.hasUnsyncedWrites) return;
   await file.handle?.datasync();
   file.hasUnsyncedWrites = false;
-}
-
-async function syncAndClose(file: ActiveFile): Promise<void> {
-  try {
-    await syncFile(file);
-  } finally {
-    await file.handle?.close();
-  }
 }

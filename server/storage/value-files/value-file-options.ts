@@ -1,7 +1,7 @@
-import { join } from "node:path";
 import { VALUE_FILE_SUFFIX } from "../backend/value-pointer.ts";
 import type { Disk } from "../../lib/ports/disk.ts";
 import type { RangeReader } from "../../lib/ports/range-reader.ts";
+import { numberedPath } from "../backend/numbered-files.ts";
 
 const MIB = 1024 * 1024;
 
@@ -51,11 +51,5 @@ export interface ValueFileOptions {
 }
 
 export function valueFilePath(folder: string, file: number): string {
-  return join(folder, `${String(file).padStart(6, "0")}${VALUE_FILE_SUFFIX}`);
-}
-
-/** Returns the number in a value file's name, or undefined for any other name. */
-export function parseValueFileName(name: string): number | undefined {
-  const digits = /^(\d+)\.val$/.exec(name)?.[1];
-  return digits === undefined ? undefined : Number(digits);
+  return numberedPath(folder, file, VALUE_FILE_SUFFIX);
 }

@@ -65,7 +65,7 @@ export class MemoryStore implements Store {
     return Promise.resolve();
   }
 
-  compact(_range: StoreRange): Promise<void> {
+  compact(): Promise<void> {
     return Promise.resolve();
   }
 

@@ -1,5 +1,5 @@
 import { StateMachine } from "../../../state/apply/state-machine.ts";
-import { ALL_BUCKETS, bucketKey, BUCKETS, type Bucket } from "../../../storage/backend/buckets.ts";
+import { bucketKey, bucketRange, BUCKETS, RECORDS, type Bucket } from "../../../storage/backend/buckets.ts";
 import { storeMethods } from "../../../storage/backend/store-methods.ts";
 import type { Store } from "../../../storage/backend/store.ts";
 import { ExplainedError } from "../../../lib/base/explained-error.ts";
@@ -19,9 +19,8 @@ import { saveFirstIndex } from "../store/index-pages.ts";
 import { MIN_RECORDS_TO_SAVE_INDEX } from "../../../storage/backend/saved-index.ts";
 import { storeBytes } from "./conversion-space.ts";
 import type { EtcdData } from "./inspect-etcd-data.ts";
+import { forEachRow } from "../../../storage/backend/read-ahead.ts";
 
-/** The bytes of rows that are counted at a time. */
-const SCAN_BYTES = 1024 * 1024;
 const COPIED_BUCKETS: ReadonlySet<string> = new Set(BUCKETS.filter((bucket) => bucket !== "members"));
 
 /** The database to read, and the memory that its key index may take. */
@@ -100,13 +99,8 @@ function addedRows({ members, log: { snapshot } }: EtcdData): readonly AddedRow[
 }
 
 async function countRows(store: Store): Promise<number> {
-  const scan = store.scan(ALL_BUCKETS, { keepsPointers: true });
-  try {
-    let count = 0;
-    for (let rows = await scan.next(SCAN_BYTES); rows.length > 0; rows = await scan.next(SCAN_BYTES))
-      count += rows.length;
-    return count;
-  } finally {
-    await scan.close();
-  }
+  let count = 0;
+  for await (const pointers of store.pointers(RECORDS)) count += pointers.count;
+  for (const bucket of BUCKETS) if (bucket !== "key") await forEachRow(store, bucketRange(bucket), () => count++);
+  return count;
 }

@@ -1,5 +1,5 @@
 import { ALL_BUCKETS, splitBucketKey } from "../../../storage/backend/buckets.ts";
-import { readAhead } from "../../../storage/backend/read-ahead.ts";
+import { scanBatches } from "../../../storage/backend/read-ahead.ts";
 import { storeMethods } from "../../../storage/backend/store-methods.ts";
 import type { Store, StoreOperation, StoreRow } from "../../../storage/backend/store.ts";
 import { must } from "../../../lib/base/assert.ts";
@@ -69,13 +69,8 @@ async function* changedRows(store: Store, changes: Changes): AsyncGenerator<read
   const descending = [...changes.values()]
     .filter(({ key }) => compareBytes(key, ALL_BUCKETS.from) >= 0)
     .toSorted((a, b) => compareBytes(b.key, a.key));
-  const scan = store.scan(ALL_BUCKETS);
-  try {
-    for await (const rows of readAhead(scan, READ_BYTES)) yield snapshotRows(merge(rows, descending));
-    yield snapshotRows(descending.toReversed());
-  } finally {
-    await scan.close();
-  }
+  for await (const rows of scanBatches(store, ALL_BUCKETS, READ_BYTES)) yield snapshotRows(merge(rows, descending));
+  yield snapshotRows(descending.toReversed());
 }
 
 /** Merges a batch of rows with the changes up to its last key, which it takes from the end of `descending`. */

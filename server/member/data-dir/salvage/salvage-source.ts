@@ -1,5 +1,5 @@
 import type { CopiedRows, SurvivingRow } from "../../../storage/backend/damaged-rows.ts";
-import { readAhead } from "../../../storage/backend/read-ahead.ts";
+import { scanBatches } from "../../../storage/backend/read-ahead.ts";
 import type { RowStore, StoreRow } from "../../../storage/backend/store.ts";
 import { takeRows } from "../../../storage/backend/value-pointer.ts";
 import { must } from "../../../lib/base/assert.ts";
@@ -28,17 +28,12 @@ export async function* survivingRows(
   copy: RowStore,
   range: StoreRange,
 ): AsyncGenerator<readonly SurvivingRow[]> {
-  const scan = copy.scan(range);
-  try {
-    for await (const rows of readAhead(scan, READ_BYTES)) {
-      for (let rest = rows; rest.length > 0;) {
-        const taken = takeRows(rest, READ_BYTES);
-        rest = rest.slice(taken.length);
-        yield await readCorrected(source, taken);
-      }
+  for await (const rows of scanBatches(copy, range, READ_BYTES)) {
+    for (let rest = rows; rest.length > 0;) {
+      const taken = takeRows(rest, READ_BYTES);
+      rest = rest.slice(taken.length);
+      yield await readCorrected(source, taken);
     }
-  } finally {
-    await scan.close();
   }
 }
 

@@ -1,4 +1,4 @@
-import { readAhead, type ReadAheadOptions } from "../../../storage/backend/read-ahead.ts";
+import { readAhead } from "../../../storage/backend/read-ahead.ts";
 import { firstRecordFrom, recordRange, rowKey } from "../../../storage/backend/revision.ts";
 import type { Store, StoreRow, StoreScan } from "../../../storage/backend/store.ts";
 import { must } from "../../../lib/base/assert.ts";
@@ -10,6 +10,9 @@ import { indexedRows } from "../store/indexed-history.ts";
 import type { RecordSource } from "../store/record-source.ts";
 import { LISTED_VERSIONS, versionsFrom } from "../../../state/mvcc/versions-from.ts";
 import { keyAfter, RECORDS } from "../../../storage/backend/buckets.ts";
+
+/** A small record takes about as long on the event loop as a large one. */
+const BATCH_RECORDS = 1000;
 
 export interface RecordRowsOptions {
   readonly store: Store;
@@ -36,12 +39,12 @@ export class RecordRows {
   }
 
   /** Yields all rows in order. Rejects with the store's error if a record is neither readable nor on a peer. */
-  async *read(batchBytes: number, readOptions: ReadAheadOptions): AsyncGenerator<readonly StoreRow[]> {
+  async *read(batchBytes: number): AsyncGenerator<readonly StoreRow[]> {
     const { store, index, lastRevision, isIndexUnchanged, records, workQueue } = this.#options;
     for (let { from } = RECORDS; ;) {
       this.#scan.rewind(from);
       try {
-        for await (const rows of readAhead(this.#scan, batchBytes, readOptions)) {
+        for await (const rows of readAhead(this.#scan, batchBytes, BATCH_RECORDS)) {
           from = keyAfter(must(rows.at(-1))[0]);
           yield rows;
         }

@@ -34,7 +34,7 @@ import type { WorkQueue } from "../../../lib/scheduling/work-queue.ts";
 
 /** The bytes read from the store in one event-loop iteration. */
 const SLICE_BYTES = 256 * 1024;
-/** The slice of large rows in a snapshot for a follower. Clients get no such slices, because each costs memory. */
+/** The slice of records in a snapshot for a follower. Clients get no such slices, because each costs memory. */
 const FOLLOWER_SLICE_BYTES = 1024 * 1024;
 /** As in etcd, a transfer is slow if it takes longer than this, and longer than it would at `EXPECTED_BYTES_PER_MS`. */
 const MIN_SLOW_TRANSFER_MS = 30_000;
@@ -109,7 +109,7 @@ export class SnapshotSource {
    * Takes a snapshot of the whole current state. The caller must release it. A known damaged value that no peer has
    * fails it here, before a receiver has got anything.
    */
-  async take(isWanted = (): boolean => true, largeSliceBytes = FOLLOWER_SLICE_BYTES): Promise<TakenSnapshot> {
+  async take(isWanted = (): boolean => true, sliceBytes = FOLLOWER_SLICE_BYTES): Promise<TakenSnapshot> {
     if (!isWanted()) throw new DomainError("canceled");
     const { flusher, scanPins, logger } = this.#options;
     const stop = this.#stats.start(this.#stats.disk.snapshotSeconds);
@@ -142,7 +142,7 @@ export class SnapshotSource {
         position,
         sizeBytes,
         data: v2Store.encode(),
-        read: () => this.#chunks(layout, readRows(view, isWanted, { largeSliceBytes })),
+        read: () => this.#chunks(layout, readRows(view, isWanted, { sliceBytes })),
         release,
         unpin,
       };
@@ -214,11 +214,11 @@ export class SnapshotSource {
 async function* readRows(
   { before, records, after }: StoreView,
   isWanted: () => boolean,
-  { skipsRecords = false, largeSliceBytes }: { readonly skipsRecords?: boolean; readonly largeSliceBytes?: number },
+  { skipsRecords = false, sliceBytes = SLICE_BYTES }: { readonly skipsRecords?: boolean; readonly sliceBytes?: number },
 ): RowBatches {
   before.rewind();
   after.rewind();
-  const recordRows = skipsRecords ? [] : records.read(SLICE_BYTES, { largeBatchBytes: largeSliceBytes });
+  const recordRows = skipsRecords ? [] : records.read(sliceBytes);
   for (const part of [readAhead(before, SLICE_BYTES), recordRows, readAhead(after, SLICE_BYTES)]) {
     for await (const rows of part) {
       if (!isWanted()) throw new DomainError("canceled");

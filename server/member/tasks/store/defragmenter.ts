@@ -1,5 +1,4 @@
 import { DomainError } from "../../../lib/base/domain-error.ts";
-import { ALL_BUCKETS } from "../../../storage/backend/buckets.ts";
 import type { Clock } from "../../../lib/ports/clock.ts";
 import { DiskError } from "../../../lib/ports/disk-error.ts";
 import type { Logger } from "../../../lib/ports/logger.ts";
@@ -66,7 +65,7 @@ export class Defragmenter {
     this.#collectDropped?.(droppedBytes);
     await this.#flusher.flush();
     const onMoved = (bytes: number): void => this.#stats.catchUp.add("Defragmenting", bytes);
-    await store.compact(ALL_BUCKETS, onMoved).catch((error: unknown) => {
+    await store.compact(onMoved).catch((error: unknown) => {
       // A snapshot has replaced this store with an unfragmented one, and closed it.
       if (this.#replica.store !== store) return;
       if (this.#flusher.isStopped) throw new DomainError("stopped", { cause: error });

@@ -1,4 +1,3 @@
-import { pointersOfScan } from "#/test/support/storage/memory-store.ts";
 import { assert } from "#/server/lib/base/assert.ts";
 import type { Clock } from "#/server/lib/ports/clock.ts";
 import { nextIteration } from "#/server/lib/ports/pause.ts";
@@ -38,7 +37,7 @@ export async function openSimulatedStore(folder: string, options: SimulatedStore
   if ((isEmpty && !options.isOldRelease) || (await readGroups(stored, folder)))
     return openValueFileStore(await withChecksums(stored, folder, options), fileOptions(folder, options));
   const old = await openOldStore(stored, fileOptions(folder, options));
-  if (options.isOldRelease) return { ...old, pointers: (range) => pointersOfScan(old.scan(range)) };
+  if (options.isOldRelease) return old;
   return {
     ...old,
     async migrate(to, hooks) {

@@ -1,7 +1,8 @@
 import { join } from "node:path";
 import { byteString, bytesOf } from "#/server/lib/base/byte-string.ts";
 import type { Random } from "#/server/lib/base/prng.ts";
-import { MemoryStore } from "#/test/support/storage/memory-store.ts";
+import type { Pointers } from "#/server/storage/backend/pointers.ts";
+import { MemoryStore, pointersOfScan } from "#/test/support/storage/memory-store.ts";
 import type { RowStore, StoreOperation, StoreScan } from "#/server/storage/backend/store.ts";
 import type { Disk } from "#/server/lib/ports/disk.ts";
 import type { SimulatedProcess } from "./simulated-process.ts";
@@ -135,9 +136,14 @@ class SimulatedStore implements RowStore {
     };
   }
 
-  async compact(range: StoreRange): Promise<void> {
+  /** Tests without value files use these rows as a whole store. */
+  pointers(range: StoreRange): AsyncIterable<Pointers> {
+    return pointersOfScan(this.scan(range));
+  }
+
+  async compact(): Promise<void> {
     await this.#beforeIo("compact");
-    await this.#memory.compact(range);
+    await this.#memory.compact();
   }
 
   hasFreeSpace(): Promise<boolean> {

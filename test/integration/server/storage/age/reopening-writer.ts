@@ -13,6 +13,6 @@ for (let batch = 1, isLast = false; !isLast; batch++) {
   isLast = isDone();
   await store.write([row("last", batch), row(`row-${String(batch)}`, batch)], { sync: true });
   writeSync(1, String(batch));
-  if (batch % 2 === 0 && !isLast) await store.compact({ from: Buffer.from("last"), to: Buffer.from("last") });
+  if (batch % 2 === 0 && !isLast) await store.compact();
 }
 await store.close();

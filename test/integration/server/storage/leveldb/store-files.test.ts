@@ -26,7 +26,7 @@ test("a store closes all its files while it reopens after a full disk, and keeps
   await store.write([row], { sync: true });
   // LevelDB memory-maps its tables and then closes them, so any open table file is kept open by the store itself.
   const heldTables = () => openFilesIn(folder).filter((name) => name.endsWith(".ldb"));
-  await store.compact({ from: new Uint8Array(), to: undefined });
+  await store.compact();
   expect(heldTables()).not.toEqual([]);
   vi.spyOn(prototype, "_write").mockImplementationOnce((_options, done) => {
     process.nextTick(done, new Error("IO error: /d/000005.ldb: No space left on device"));

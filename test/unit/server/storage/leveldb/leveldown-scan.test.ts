@@ -37,10 +37,10 @@ test("rows that are deleted and compacted while a scan is open do not reappear",
   const scan = store.scan(ALL);
   await scan.next(1);
   await writeAll(undefined);
-  await store.compact(ALL);
+  await store.compact();
   expect((await readRemaining(scan)).length).toBe(keys.length - 1);
   await scan.close();
-  await store.compact(ALL);
+  await store.compact();
   expect((await readRemaining(store.scan(ALL))).length).toBe(0);
   await store.close();
 });

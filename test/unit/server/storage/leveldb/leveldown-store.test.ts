@@ -96,7 +96,7 @@ test("writes are applied in the order of their calls and survive closing", async
   const reopened = await openLeveldownStore(folder);
   expect(await reopened.getMany([text("k")])).toEqual([text("49")]);
   expect(await reopened.sizeOnDisk()).toBeGreaterThan(0);
-  await reopened.compact(ALL_KEYS);
+  await reopened.compact();
   expect(await reopened.getMany([text("k")])).toEqual([text("49")]);
   await reopened.close();
 });
@@ -221,7 +221,7 @@ describe("a damaged database", () => {
     const table = flipBit(folder, ".ldb", "vvvv");
     expect(await verify()).not.toEqual([]);
     await store.write([put("k20", "overlaps")], { sync: true });
-    await store.compact(ALL_KEYS);
+    await store.compact();
     expect(flipBit(folder, ".ldb", "vvvw")).toBe(table);
     expect(await verify()).toEqual([]);
     expect(await store.getMany([text("k10")])).toEqual([text("v".repeat(4000))]);
@@ -331,22 +331,22 @@ test("yields to the event loop while it passes a few large rows to LevelDB", asy
 test("a closed store rejects writes and compactions, including a compaction in progress", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "1")], { sync: true });
-  const compacting = store.compact(ALL_KEYS).catch((error: unknown) => error);
+  const compacting = store.compact().catch((error: unknown) => error);
   await Promise.resolve();
   await store.close();
   expect(String(await compacting)).toContain("the store is closed");
   await expect(store.write([put("b", "2")], { sync: true })).rejects.toThrow("the store is closed");
-  await expect(store.compact(ALL_KEYS)).rejects.toThrow("the store is closed");
+  await expect(store.compact()).rejects.toThrow("the store is closed");
 });
 
 test("closing a scan frees the disk space that the scan kept from being compacted", async () => {
   const store = await openLeveldownStore(join(tempFolder(), "db"));
   await store.write([put("a", "v".repeat(1_000_000))], { sync: true });
-  await store.compact(ALL_KEYS);
+  await store.compact();
   await store.write([put("a", "")], { sync: true });
   const scan = store.scan(ALL_KEYS);
   await scan.next(1);
-  await store.compact(ALL_KEYS);
+  await store.compact();
   expect(await store.sizeOnDisk()).toBeGreaterThan(1_000_000);
   await scan.close();
   await expect.poll(() => store.sizeOnDisk()).toBeLessThan(100_000);

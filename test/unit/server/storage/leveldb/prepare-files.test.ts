@@ -8,7 +8,8 @@ import type { RowStore } from "#/server/storage/backend/store.ts";
 import { must } from "#/server/lib/base/assert.ts";
 import { copyReadableRows } from "#/server/storage/leveldb/copy-readable-rows.ts";
 import { encodeLogRecord, LOG_BLOCK_BYTES, LogInspector } from "#/server/storage/leveldb/leveldb-log.ts";
-import { fileNumbers, manifestPath, readManifest } from "#/server/storage/leveldb/leveldb-manifest.ts";
+import { fileNumbers } from "#/server/storage/backend/numbered-files.ts";
+import { manifestPath, readManifest } from "#/server/storage/leveldb/leveldb-manifest.ts";
 import { callLeveldown, openDatabase } from "#/server/storage/leveldown/leveldown-database.ts";
 import { openLeveldownStore } from "#/server/storage/leveldb/leveldown-store.ts";
 import { MAX_UNTRIMMED_BYTES, prepareFiles } from "#/server/storage/leveldb/prepare-files.ts";
@@ -18,7 +19,6 @@ import { ageStore, appendEdits, EditTag, varint } from "#/test/support/storage/a
 import { filesEndingWith, overwrite } from "#/test/support/storage/damaged-files.ts";
 
 const AGED_BYTES = MAX_UNTRIMMED_BYTES + 1;
-const ALL_KEYS = { from: new Uint8Array(), to: undefined };
 const put = (key: string, value: string) => ({ key: Buffer.from(key), value: Buffer.from(value) });
 const prepare = (folder: string) => prepareFiles(folder, async () => undefined, undefined);
 
@@ -28,7 +28,7 @@ async function createStore(): Promise<string> {
   const store = await openLeveldownStore(folder);
   for (const value of ["old", "compacted"]) {
     await store.write([put("a", value), put("b", value), put("c", value)], { sync: true });
-    await store.compact(ALL_KEYS);
+    await store.compact();
   }
   await store.write([put("b", "table")], { sync: false });
   await store.write([put("c", "log")], { sync: true });

@@ -15,7 +15,6 @@ import { filesEndingWith, overwrite } from "#/test/support/storage/damaged-files
 import { memberStoreOptions } from "#/test/support/storage/member-store-options.ts";
 
 const leveldown = createRequire(import.meta.url)("leveldown").prototype;
-const ALL_KEYS = { from: new Uint8Array(), to: undefined };
 const put = (key: string, value: string) => ({ key: Buffer.from(key), value: Buffer.from(value) });
 const text = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes).toString();
 /** A batch with enough rows to make the store measure its files. */
@@ -37,11 +36,11 @@ async function openStore(overrides: Partial<MemberStoreOptions> = {}) {
   const store = await openLeveldownStore(folder, options);
   onTestFinished(() => store.close());
   await store.write([put("kept", "1")], { sync: true });
-  await store.compact(ALL_KEYS);
+  await store.compact();
   /** A compaction begins only after the running check, and this one then fails without another effect. */
   const settle = async () => {
     const reserve = vi.spyOn(options.reservedSpace, "ensureReserved").mockResolvedValueOnce(false);
-    await store.compact(ALL_KEYS).catch(() => {});
+    await store.compact().catch(() => {});
     reserve.mockRestore();
   };
   await settle();
@@ -117,14 +116,14 @@ test("scans, lookups and verifications continue through reopenings, and do not d
 test("a reopening waits for the end of a compaction, and comes before the next one", async () => {
   const { store, grow, writeMuch, reopenings } = await openStore();
   const compactRange = vi.spyOn(leveldown, "compactRange").mockImplementationOnce(() => {});
-  const compacting = store.compact(ALL_KEYS);
+  const compacting = store.compact();
   await expect.poll(() => compactRange.mock.calls.length).toBe(1);
   grow();
   for (let i = 0; i < 3; i++) await writeMuch();
   expect([reopenings(), compactRange.mock.calls.length]).toEqual([0, 1]);
   (must(compactRange.mock.calls[0])[2] as () => void)();
   await compacting;
-  await store.compact(ALL_KEYS);
+  await store.compact();
   expect(reopenings()).toBe(1);
 });
 

@@ -6,6 +6,7 @@ import { DamageError } from "#/server/lib/ports/damage-error.ts";
 import { DiskError } from "#/server/lib/ports/disk-error.ts";
 import { ALL_BUCKETS, bucketKey } from "#/server/storage/backend/buckets.ts";
 import { pageKey, SAVED_INDEX_KEY } from "#/server/storage/backend/saved-index.ts";
+import { recordRange } from "#/server/storage/backend/revision.ts";
 import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
 import { canContinue, migrateStore } from "#/server/storage/old-formats/migrate-store.ts";
 import { openOldStore } from "#/server/storage/old-formats/old-store.ts";
@@ -106,6 +107,15 @@ describe.each(OLD_FORMATS)("a store %s", (_, format) => {
     expect(machine.valueBytes()).toBe(OLD_FILE.length);
   });
 
+  test("lists the checksums of its records without their value file", async () => {
+    const [old, { fileOptions }] = [await oldStore(format), await new StoreMachine().openRows()];
+    const store = await openOldStore(old.rows, { ...fileOptions, onFailure: () => undefined });
+    const listed = (await Array.fromAsync(store.pointers(recordRange(9, 11)))).flatMap((pointers) =>
+      Array.from({ length: pointers.count }, (_unused, index) => [pointers.main(index), pointers.crc(index)]),
+    );
+    expect(listed).toEqual([9, 10, 11].map((revision) => [revision, crc32c(recordAt(revision))]));
+  });
+
   test("is migrated without a change to it or to its value file, wherever the power fails", async () => {
     const old = await oldStore(format);
     const before = asText(await readAll(old.stored.scan({ from: Uint8Array.of(0) })));
@@ -123,7 +133,7 @@ describe.each(OLD_FORMATS)("a store %s", (_, format) => {
       const store = await machine.open();
       expect(asText(await readAll(store.scan(ALL_BUCKETS)))).toEqual(EXPECTED);
       expect(await store.getMany(SAVED_INDEX.map(({ key }) => key))).toEqual(SAVED_INDEX.map(({ value }) => value));
-      await store.compact(RECORDS);
+      await store.compact();
       expect([machine.valueFiles().get(`${FOLDER}/000003.val`), machine.valueBytes()]).toEqual([6000, 6000 + 108 * 40]);
     }
     expect(crashes).toBeGreaterThan(30 / searchStride());

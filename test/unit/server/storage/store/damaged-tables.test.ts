@@ -110,7 +110,7 @@ test.each(OLD_FORMATS)("a store %s stays as it is under a tool, and is migrated 
   const tool = await openDiskStore(folder);
   const large = { key: recordKey(7000), value: new Uint8Array(5000).fill(1) };
   await tool.write([large], SYNC);
-  await tool.compact(ALL_BUCKETS);
+  await tool.compact();
   await tool.close();
   expect(filesEndingWith(folder, ".val")).toEqual([]);
   const store = await openDiskStore(await migrated(folder));

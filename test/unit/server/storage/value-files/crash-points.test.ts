@@ -27,7 +27,7 @@ async function runWorkload(machine: StoreMachine, expected: Expected, seed: numb
     const deletions = deleted.map((revision) => ({ key: recordKey(revision), value: undefined }));
     await store.write([...puts, ...deletions], { sync: true });
     expected.before = expected.after;
-    if (batch % 10 === 0) await store.compact(RECORDS);
+    if (batch % 10 === 0) await store.compact();
   }
 }
 
@@ -62,7 +62,7 @@ async function checkRecords(machine: StoreMachine, expected: Expected): Promise<
 }
 
 async function checkNoSpaceIsLost(machine: StoreMachine, { before }: Expected): Promise<void> {
-  await (await machine.open()).compact(RECORDS);
+  await (await machine.open()).compact();
   const lengths = before.map(lengthOf);
   expect(machine.valueBytes()).toBe(lengths.reduce((sum, length) => sum + length, 0));
 }

@@ -4,17 +4,7 @@ import { crc32c } from "#/server/lib/base/crc32c.ts";
 import { DiskError } from "#/server/lib/ports/disk-error.ts";
 import { readSurvivingRecords } from "#/server/storage/value-files/read-surviving-records.ts";
 import { diskRangeReader } from "#/test/support/storage/disk-range-reader.ts";
-import {
-  FOLDER,
-  put,
-  record,
-  recordKey,
-  RECORDS,
-  remove,
-  revisionsUpTo,
-  settle,
-  StoreMachine,
-} from "./store-machine.ts";
+import { FOLDER, put, record, recordKey, remove, revisionsUpTo, settle, StoreMachine } from "./store-machine.ts";
 import { ValueReader } from "#/server/storage/value-files/value-reader.ts";
 import { bucketKey } from "#/server/storage/backend/buckets.ts";
 
@@ -171,6 +161,6 @@ test.each([
   const steps = await Array.fromAsync(store.verify({ from, lastRevision }));
   expect(steps.flatMap(({ damage }) => damage).map(({ revision }) => 300 * (revision - 1))).toEqual(offsets);
   await remove(store, revisionsUpTo(8));
-  await store.compact(RECORDS);
+  await store.compact();
   expect(machine.valueBytes()).toBe(0);
 });

@@ -50,7 +50,7 @@ describe.each([
   test("fails the defragmentation if it fails, and no record is lost", async () => {
     const { machine, store } = await storeWithGarbage();
     const gate = holdFirst(machine, operation, suffix);
-    const outcome = store.compact(RECORDS).catch((error) => error);
+    const outcome = store.compact().catch((error) => error);
     await settle();
     gate.reject(FAILURE);
     expect(await outcome).toBe(FAILURE);
@@ -60,7 +60,7 @@ describe.each([
   test("delays the close of the store", async () => {
     const { machine, store, rangeReader } = await storeWithGarbage();
     const gate = holdFirst(machine, operation, suffix);
-    const defragmenting = store.compact(RECORDS).catch(() => undefined);
+    const defragmenting = store.compact().catch(() => undefined);
     await settle();
     const closing = store.close();
     await settle();
@@ -76,7 +76,7 @@ test("a collected file is closed before it is removed, and a file without garbag
   const { machine, store, rangeReader } = await storeWithGarbage();
   const closed = Promise.withResolvers();
   rangeReader.closeFile.mockReturnValue(closed.promise);
-  const defragmenting = store.compact(RECORDS);
+  const defragmenting = store.compact();
   await settle();
   expect([rangeReader.closeFile.mock.calls, machine.valueFiles().has(FIRST_FILE)]).toEqual([[[FIRST_FILE]], true]);
   closed.resolve();
@@ -90,7 +90,7 @@ test("a collected file is closed before it is removed, and a file without garbag
 test("a file that a scan still holds at the close is left for the next start", async () => {
   const { machine, store } = await storeWithGarbage();
   const scan = store.scan(RECORDS);
-  await store.compact(RECORDS);
+  await store.compact();
   await store.close();
   await scan.close();
   await settle();
@@ -100,7 +100,7 @@ test("a file that a scan still holds at the close is left for the next start", a
 });
 
 test.each([
-  ["a defragmentation", (store) => store.compact(RECORDS)],
+  ["a defragmentation", (store) => store.compact()],
   ["a request for space", (store) => store.reclaim(2400)],
 ])("%s deletes a dead file even on a full disk", async (_, collect) => {
   const { machine, store } = await storeWithGarbage();
@@ -121,7 +121,7 @@ test.each([
   async (freeBytes, bytes) => {
     const { machine, store } = await storeWithGarbage({ limits: { ...LIMITS, minFreeBytes: 500 } });
     machine.capacityBytes = machine.valueBytes() + freeBytes;
-    const isFull = await store.compact(RECORDS).then(
+    const isFull = await store.compact().then(
       () => false,
       (error) => error.isFull,
     );

@@ -57,7 +57,7 @@ test(`a store equals its model through writes, collections and restarts, and so 
       const batch = randomBatch(random, await readAll(model.scan(RECORDS)), clock);
       written.push(...batch.map(({ key }) => key));
       await Promise.all([store.write(batch, SYNC), model.write(batch, SYNC)]);
-      if (random.below(6) === 0) await store.compact(RECORDS);
+      if (random.below(6) === 0) await store.compact();
       await settle();
       expect(asText(await readAll(scan)), `run ${run}`).toEqual(asText(before));
       if (random.below(5) === 0) store = await store.close().then(() => machine.open(SMALL_ROWS));
@@ -66,7 +66,7 @@ test(`a store equals its model through writes, collections and restarts, and so 
       const [from, to] = [keys[0], keyAfter(keys[1])].toSorted((a, b) => Buffer.compare(a, b));
       expect(asText(await readAll(store.scan({ from, to })))).toEqual(asText(await readAll(model.scan({ from, to }))));
     }
-    await store.compact(RECORDS);
+    await store.compact();
     const records = await readAll(model.scan(RECORDS));
     expect([machine.valueBytes(), machine.failures]).toEqual([
       records.reduce((sum, [, { length }]) => sum + length, 0),
@@ -161,18 +161,18 @@ describe.each([
     const reopened = await machine.open(SMALL_ROWS);
     expect(await reopened.getMany([5, 6, 7].map(recordKey))).toEqual([record(5), undefined, record(7)]);
     await remove(reopened, [7]);
-    await reopened.compact(RECORDS);
+    await reopened.compact();
     expect([(await readAll(reopened.scan(RECORDS))).length, machine.valueBytes()]).toEqual([20, 20 * 300]);
   });
 
   test("keeps only its own value files from being collected, and goes with its last record", async () => {
     const { machine, store } = await damagedStore();
     await store.write(deletions(1, 5, 6, 7, 20), SYNC);
-    await store.compact(RECORDS);
+    await store.compact();
     expect(machine.valueFiles().has(`${FOLDER}/000001.val`)).toBe(true);
     expect(machine.valueBytes()).toBeLessThan(24 * 300 + 3 * 300);
     await store.write(deletions(8), SYNC);
-    await store.compact(RECORDS);
+    await store.compact();
     expect([(await readAll(store.scan(RECORDS))).length, machine.valueFiles().has(`${FOLDER}/000001.val`)]).toEqual([
       18,
       false,

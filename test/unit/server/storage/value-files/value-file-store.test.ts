@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { bucketKey } from "#/server/storage/backend/buckets.ts";
-import { encodePointer, isPointerRow } from "#/server/storage/backend/value-pointer.ts";
+import { encodePointer } from "#/server/storage/backend/value-pointer.ts";
 import {
   diskFullError,
   FOLDER,
@@ -23,8 +23,7 @@ function rowsOf(revisions) {
 }
 
 async function countPointers(store) {
-  const rows = await readAll(store.scan(RECORDS, { keepsPointers: true }));
-  return rows.filter(([key, value]) => isPointerRow(key, value)).length;
+  return (await Array.fromAsync(store.pointers(RECORDS))).reduce((sum, { count }) => sum + count, 0);
 }
 
 /** Opens a store with 100 records of 300 bytes, of which only every fourth is still live. */
@@ -146,14 +145,14 @@ test("a row that one batch deletes twice does not make its neighbor's file look 
   await put(store, [1, 2], 1000);
   await put(store, [3], 1000);
   await remove(store, [1, 1]);
-  await store.compact(RECORDS);
+  await store.compact();
   expect(await store.getMany([recordKey(2)])).toEqual([record(2, 1000)]);
 });
 
 test("a file stays until the scans from before its collection have ended", async () => {
   const { machine, store, live } = await fragmentedStore();
   const scan = store.scan(RECORDS);
-  await store.compact(RECORDS);
+  await store.compact();
   expect(machine.valueBytes()).toBe(125 * 300);
   expect(await readAll(scan)).toEqual(rowsOf(live));
   await settle();
@@ -162,7 +161,7 @@ test("a file stays until the scans from before its collection have ended", async
 
 test.each([
   ["the collector", (store) => put(store, [101], 10)],
-  ["a defragmentation", (store) => store.compact(RECORDS)],
+  ["a defragmentation", (store) => store.compact()],
 ])("%s does not fill the disk while a scan keeps the collected files", async (_, start) => {
   const { machine, store: first } = await fragmentedStore();
   await first.close();
@@ -187,7 +186,7 @@ test("a file stays until the lookups from before its collection have ended", asy
   const lookup = store.getMany([recordKey(4)]);
   await settle();
   machine.beforeIo = () => undefined;
-  const defragmenting = store.compact(RECORDS);
+  const defragmenting = store.compact();
   await settle();
   expect(machine.valueFiles().has(FIRST_FILE)).toBe(true);
   opening.resolve();
@@ -203,7 +202,7 @@ test("a collection does not bring back a record that was deleted after the colle
     machine.beforeIo = () => undefined;
     await remove(store, [4]);
   };
-  await store.compact(RECORDS);
+  await store.compact();
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(live.slice(1)));
 });
 
@@ -212,7 +211,7 @@ test("a defragmentation needs free space for only one file's live records", asyn
   machine.capacityBytes = machine.valueBytes() + 700;
   let largest = 0;
   machine.beforeIo = () => void (largest = Math.max(largest, machine.valueBytes()));
-  await store.compact(RECORDS);
+  await store.compact();
   expect(largest).toBeLessThanOrEqual(machine.capacityBytes);
   expect(machine.valueBytes()).toBe(25 * 300);
 });
@@ -230,11 +229,11 @@ test.each([
 ])("a defragmentation fails if the disk %s, and the store stays usable", async (_, fillDisk) => {
   const { machine, store, live } = await fragmentedStore();
   fillDisk(machine);
-  await expect(store.compact(RECORDS)).rejects.toMatchObject({ isFull: true });
+  await expect(store.compact()).rejects.toMatchObject({ isFull: true });
   machine.capacityBytes = Infinity;
   machine.beforeIo = () => undefined;
   await put(store, [101]);
-  await store.compact(RECORDS);
+  await store.compact();
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf([...live, 101]));
   expect(machine.valueBytes()).toBe(26 * 300);
 });
@@ -313,11 +312,11 @@ test.each([
   const { machine, store, live } = await fragmentedStore();
   const sizeBytes = machine.valueFiles().get(FIRST_FILE);
   await damage(machine);
-  await store.compact(RECORDS);
+  await store.compact();
   expect(machine.valueFiles().get(FIRST_FILE)).toBe(sizeBytes);
   expect(machine.valueBytes()).toBeLessThan(25 * 300 + sizeBytes);
   await remove(store, [4, 8]);
-  await store.compact(RECORDS);
+  await store.compact();
   expect(machine.valueFiles().has(FIRST_FILE)).toBe(false);
   expect(await readAll(store.scan(RECORDS))).toEqual(rowsOf(live.slice(2)));
 });
@@ -341,6 +340,6 @@ test("a defragmentation reports the bytes that it moves", async () => {
   await put(store, [1, 2]);
   await remove(store, [1]);
   let movedBytes = 0;
-  await store.compact(RECORDS, (bytes) => (movedBytes += bytes));
+  await store.compact((bytes) => (movedBytes += bytes));
   expect(movedBytes).toBe(record(2).length);
 });
