@@ -6,5 +6,6 @@ export async function sizeOfFile(disk: Disk, path: string): Promise<number | und
   const file = await disk.open(path, "read").catch((error: unknown) => {
     if (!(error instanceof DiskError && error.code === "ENOENT")) throw error;
   });
-  return file?.size().finally(() => file.close());
+  if (!file) return undefined;
+  return file.size().finally(() => file.close());
 }

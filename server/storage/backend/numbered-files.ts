@@ -1,11 +1,9 @@
-import { join } from "node:path";
-
 /** The end of the name of a table, a log or a value file. */
 type Suffix = ".ldb" | ".log" | ".val";
 
 /** Returns the path of a file in a store's folder. */
 export function numberedPath(folder: string, number: number, suffix: Suffix): string {
-  return join(folder, `${String(number).padStart(6, "0")}${suffix}`);
+  return `${folder}/${String(number).padStart(6, "0")}${suffix}`;
 }
 
 /** Returns the numbers of one kind of file among some names, in ascending order. */
