@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readFileSync, renameSync, rmSync, truncateSync } from "node:fs";
+import { copyFileSync, readFileSync, renameSync, rmSync, truncateSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { must } from "#/server/lib/base/assert.ts";
@@ -161,11 +161,14 @@ function damageRandomFile(random: Random, dataDir: string): { readonly file: str
   return { file, how: `${how} at ${offset} of ${bytes.length} in` };
 }
 
-/** Exchanges a file with another of its kind, or with any other in its folder. */
+/** Exchanges a file with another of its kind, or with other data in its folder. A sole WAL segment becomes a table's copy. */
 function swapWithSibling(random: Random, file: string, sameKind: readonly string[]): void {
   const siblings = (files: readonly string[]) =>
     files.filter((path) => path !== file && dirname(path) === dirname(file));
-  const other = pick(random, siblings(siblings(sameKind).length > 0 ? sameKind : filesEndingWith(dirname(file), "")));
+  const data = filesEndingWith(dirname(file), "").filter((path) => FILE_KINDS.some((kind) => kind.test(path)));
+  const others = siblings(siblings(sameKind).length > 0 ? sameKind : data);
+  if (others.length === 0) return copyFileSync(pick(random, filesEndingWith(dirname(dirname(file)), ".ldb")), file);
+  const other = pick(random, others);
   renameSync(file, `${file}.swapped`);
   renameSync(other, file);
   renameSync(`${file}.swapped`, other);
