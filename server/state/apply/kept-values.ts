@@ -41,9 +41,14 @@ export class KeptValues {
     return copyIfView(recordValue(record));
   }
 
+  /** Call it at the entry's end. Hundreds of responses may wait for memory, and no share counts what they keep. */
+  dropBatch(): void {
+    this.#batch = undefined;
+  }
+
   /** Fetches as many of the records as one batch holds, and returns the first. */
   *#fetch(versions: readonly KeyVersion[]): Fetching<Uint8Array> {
-    this.#batch = undefined;
+    this.dropBatch();
     const [batch] = fetchInBatches(this.#cache, versions, (this.#allowance ??= newCacheAllowance()));
     const records = yield* must(batch);
     this.#batch = new Map(records.map((record, index) => [versionName(must(versions[index])), record]));

@@ -172,6 +172,7 @@ function* applyTxn(
   yield* checkTxn(mvcc, context, request, path);
   const txn = mvcc.beginWrite();
   const response = yield* executeTxn(txn, context, request, path);
+  context.keptValues.dropBatch();
   const header = revisionHeader(txn.currentRevision);
   const addHeader = (txnResponse: TxnResponse): TxnResponse => {
     txnResponse.header = header;

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { Compare_CompareResult as Result, Compare_CompareTarget as Target } from "#/server/lib/proto/gen/rpc_pb.js";
 import { stagedBytes } from "#/server/lib/memory/limits.ts";
+import { collectGarbage } from "#/test/support/harness/collect-garbage.ts";
 import { bytes, TestMachine, text } from "#/test/support/storage/test-machine.ts";
 
 const MB = 1_000_000;
@@ -104,6 +105,31 @@ test("puts that keep their values fetch them together, and each gets its own", (
   for (let step = applying.next(); !step.done; step = applying.next(step.value?.map((each) => member.fetch(each))))
     if (step.value) fetches++;
   expect([fetches, member.range(ALL).kvs.map(({ value }) => text(value))]).toEqual([1, values]);
+});
+
+test.each([
+  ["a put", { put: { key: nthKey(0), ignoreValue: true, prevKv: true } }],
+  ["a transaction", { txn: { success: [...keptValues(0, 2), op("Range", ALL)] } }],
+  ["a nested transaction", { txn: { success: [op("Txn", { success: keptValues(0, 2) })] } }],
+  ["a compare", compareOf(Target.VALUE, { case: "value", value: bytes("?") })],
+])("the waiting response of %s keeps none of the records that its entry has fetched", async (_, request) => {
+  const member = memberWith(2, 200_000, { valueCacheBytes: 0 });
+  const fetched = [];
+  const fetchCopy = (revision) => {
+    const record = member.fetch(revision).slice();
+    fetched.push(new WeakRef(record));
+    return record;
+  };
+  const apply = () => {
+    const applying = member.begin(request);
+    let step = applying.next();
+    while (!step.done) step = applying.next(typeof step.value === "object" ? step.value.map(fetchCopy) : undefined);
+    return step.value.response;
+  };
+  const response = apply();
+  await collectGarbage();
+  expect(fetched.length).toBeGreaterThan(0);
+  expect([fetched.filter((record) => record.deref()).length, "make" in response]).toEqual([0, true]);
 });
 
 test("an entry that rewrites more than the value cache holds leaves the other records in it", () => {
