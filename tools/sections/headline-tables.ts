@@ -10,7 +10,6 @@ const PLANE_CPU = controlPlane("CPU time of the store, s");
 const PLANE_MEMORY = controlPlane("anonymous memory of a member, median MiB");
 const FILL = { ...production("fill, transactions of 100 puts"), ...rate };
 const RESTART = { ...production("restart after kill -9"), ...time };
-const HASH = { ...production("HashKV"), ...time };
 const FEATURE_RATIOS = { "CPU time": { show: "Kvorum ÷ etcd, CPU time" }, Time: { show: "Kvorum ÷ etcd, time" } };
 
 /** The tables that summarize several benchmarks, for the README and docs/performance.md. */
@@ -74,10 +73,8 @@ export const HEADLINE_TABLES: Readonly<Record<string, FigureTable>> = {
         ...production("namespace list"),
         figure: "anonymous memory afterwards, MiB",
       },
-      "The time of HashKV over those keys": HASH,
-      "The time of their defragmentation": { ...production("defragmentation"), ...time },
-      "A writer's longest wait during their snapshot": {
-        ...production("snapshot"),
+      "A writer's longest wait during their compaction": {
+        ...production("compaction"),
         figure: "writer's longest wait, ms",
       },
       "The time of a restart with them": RESTART,
