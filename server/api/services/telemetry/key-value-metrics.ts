@@ -14,7 +14,11 @@ export function registerKeyValueMetrics(node: Node, metrics: Metrics): void {
       ["etcd_mvcc_delete_total", "Total number of deletes seen by this member.", () => mvcc.deletes],
       ["etcd_mvcc_txn_total", "Total number of txns seen by this member.", () => mvcc.txns],
       ["kvorum_value_cache_hits_total", "Stored values that requests found in memory.", () => mvcc.cacheHits],
-      ["kvorum_value_cache_misses_total", "Stored values that requests fetched from the store.", () => mvcc.cacheMisses],
+      [
+        "kvorum_value_cache_misses_total",
+        "Stored values that requests fetched from the store.",
+        () => mvcc.cacheMisses,
+      ],
       [
         "etcd_debugging_mvcc_db_compaction_keys_total",
         "Total number of db keys compacted.",

@@ -85,7 +85,7 @@ test.each([
 });
 
 test("a defragmentation reports the bytes that it moves as its progress", async () => {
-  const { stats, defragmenter } = withFlusher(async (_, onMoved) => [100, 50].forEach((bytes) => onMoved(bytes)));
+  const { stats, defragmenter } = withFlusher(async (onMoved) => [100, 50].forEach((bytes) => onMoved(bytes)));
   const reports = [];
   for (const step of ["begin", "add", "end"])
     vi.spyOn(stats.catchUp, step).mockImplementation((...values) => reports.push([step, ...values].join(" ")));
